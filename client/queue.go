@@ -45,6 +45,10 @@ func (b *Board) readQueue(ctx context.Context, q *wirepb.QueueQuery, opts ReadOp
 	// For the sake of older clients, the node counts cancelled items as parked too. Take them out again.
 	if counts := queue.GetCounts(); counts.GetCancelled() > 0 {
 		counts.Parked -= counts.Cancelled
+		// It also counts done items as cancelled if their results no longer stand.
+		withheld := queue.Withdrawn.GetOutdated() + queue.Withdrawn.GetInvalidated()
+		counts.Cancelled -= withheld
+		counts.Done += withheld
 		if counts.Parked+queue.Stuck == 0 {
 			queue.Parked = nil
 		}

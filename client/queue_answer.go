@@ -175,7 +175,7 @@ func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, version, gener
 // compareWithStored handles an item that is already answered. It succeeds if the caller gave the same answer before, and refuses
 // otherwise.
 func (a ownAnswer) compareWithStored(ctx context.Context) (*boardpb.Result, error) {
-	page, at, err := a.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: a.key, Limit: 1}, ReadOptions{})
+	page, at, err := a.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: a.key, Limit: 1, Outdated: true}, ReadOptions{})
 	if err != nil {
 		return nil, err
 	}

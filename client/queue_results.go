@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
@@ -22,21 +23,30 @@ func (b *Board) ResultsPage(ctx context.Context, q *wirepb.ResultsQuery, opts Re
 }
 
 // Results yields the items of a pattern with their inputs and results, in the order of their keys. If some of the items are not done,
-// including parked and cancelled ones, it yields only an error that is [ErrPartial]. So it does if the queue is open, or if triggers will
-// post to it when other items are done. Call [Board.WaitForQueue] first to wait for them, or use [Board.PartialResults].
+// including parked and cancelled ones, it yields only an error that is [ErrPartial]. So it does if a result is outdated or invalidated,
+// if the queue is open, or if triggers will post to it when other items are done. Call [Board.WaitForQueue] first to wait for them, or use [Board.PartialResults].
 // The error comes last if an item is retried during the listing. An error ends the sequence.
 // Removed items are no error, because the board counts those of all earlier runs too. A warning goes to slog, and [Board.ResultPages]
 // has their number.
 func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
+	return b.allResults(ctx, &wirepb.ResultsQuery{Pattern: pattern}, opts)
+}
+
+// ResultsWithOutdated is Results, but also yields the results that are outdated or invalidated. Their Standing says which.
+func (b *Board) ResultsWithOutdated(ctx context.Context, pattern string, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
+	return b.allResults(ctx, &wirepb.ResultsQuery{Pattern: pattern, Outdated: true}, opts)
+}
+
+func (b *Board) allResults(ctx context.Context, q *wirepb.ResultsQuery, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
 	return func(yield func(*wirepb.ItemResult, error) bool) {
 		// The count comes first. Otherwise an item that is completed behind the page being read would be neither listed nor counted.
-		counted, err := b.countAllDone(ctx, pattern, opts)
+		counted, err := b.countAllDone(ctx, q, opts)
 		if err != nil {
 			yield(nil, err)
 			return
 		}
 		listed := uint64(0)
-		for item, err := range b.PartialResults(ctx, pattern, opts) {
+		for item, err := range b.resultRows(ctx, q, opts) {
 			if !yield(item, err) || err != nil {
 				return
 			}
@@ -45,43 +55,50 @@ func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) i
 		if listed >= counted {
 			return
 		}
-		if _, err := b.countAllDone(ctx, pattern, opts); err != nil {
+		if _, err := b.countAllDone(ctx, q, opts); err != nil {
 			yield(nil, err)
 		}
 	}
 }
 
-// countAllDone counts the items of a pattern, and fails unless all are done and no more are to come.
-func (b *Board) countAllDone(ctx context.Context, pattern string, opts ReadOptions) (uint64, error) {
-	queue, _, err := b.QueueWithFeeders(ctx, pattern, 0, opts)
+// countAllDone counts the results of a query, and fails unless all items have one and no more are to come.
+func (b *Board) countAllDone(ctx context.Context, q *wirepb.ResultsQuery, opts ReadOptions) (uint64, error) {
+	queue, _, err := b.QueueWithFeeders(ctx, q.Pattern, 0, opts)
 	if err != nil {
 		return 0, err
 	}
-	c := queue.GetCounts()
-	canRun := c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked()
-	lack := triggertext.ToCome(queue)
-	if canRun+c.GetParked()+c.GetCancelled() > 0 {
-		lack = fmt.Sprintf("%d unfinished, %d parked, %d cancelled", canRun, c.GetParked(), c.GetCancelled())
+	if q.Outdated {
+		queue = queue.WithOutdated()
 	}
+	_, statuses := queue.Lacking()
+	lack := cmp.Or(statuses, triggertext.ToCome(queue))
 	if lack == "" {
-		return c.GetDone(), nil
+		return queue.GoodResults(), nil
 	}
-	return 0, &Error{cause: ErrPartial, Result: &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: pattern, Counts: c,
-		Message: fmt.Sprintf("not all items of %s are done: %s", pattern, lack),
-		Hint:    "wait with WaitForQueue and retry the parked items, or call PartialResults if the done ones are enough"}}
+	refusal := &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: q.Pattern, Counts: queue.GetCounts(),
+		Message: fmt.Sprintf("not all items of %s are done: %s", q.Pattern, lack),
+		Hint:    "wait with WaitForQueue and retry the parked items, or call PartialResults if the done ones are enough"}
+	if remedy := queue.GetWithdrawn().GetRemedy(); remedy != nil {
+		hint.Set(refusal, remedy)
+	}
+	return 0, &Error{cause: ErrPartial, Result: refusal}
 }
 
-// PartialResults yields the items of a pattern that are done so far, and leaves out the others. It reads page by page, so it may miss
-// an item that is completed or purged meanwhile. An error ends the sequence.
+// PartialResults yields the items of a pattern that are done so far, and leaves out the others, and outdated and invalidated results.
+// It reads page by page, so it may miss an item that is completed or purged meanwhile. An error ends the sequence.
 func (b *Board) PartialResults(ctx context.Context, pattern string, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
+	return b.resultRows(ctx, &wirepb.ResultsQuery{Pattern: pattern}, opts)
+}
+
+func (b *Board) resultRows(ctx context.Context, q *wirepb.ResultsQuery, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
 	return func(yield func(*wirepb.ItemResult, error) bool) {
-		for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern}, opts) {
+		for page, err := range b.ResultPages(ctx, q, opts) {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
 			if page.GetNext() == "" { // the last page also counts what was removed during the listing
-				warnOfRemoved(pattern, page.GetRemoved())
+				warnOfRemoved(q.Pattern, page.GetRemoved())
 			}
 			for _, item := range page.GetItems() {
 				if !yield(item, nil) {
@@ -109,7 +126,7 @@ const (
 )
 
 // WaitForQueue waits until no item of a pattern can finish without somebody's intervention, and the queue is not open for more
-// items. All items are then done, unless the answer counts parked, cancelled or blocked ones.
+// items. All items are then done, unless the answer counts parked, cancelled or blocked ones. Its Withdrawn counts outdated results.
 // It also waits for the items that triggers have yet to post, and for the feeders that exist now and can run. A feeder is an item
 // whose completion makes a trigger post to the pattern; see [Board.QueueWithFeeders]. The answer counts the other feeders. A pattern
 // without items or feeders ends the wait at once.

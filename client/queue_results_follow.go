@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 type FollowOptions struct {
 	// UntilEmpty ends the sequence when [Board.WaitForQueue] would return.
 	UntilEmpty bool
+	// Outdated also yields the results that are outdated or invalidated. Their Standing says which.
+	Outdated bool
 	// Listed is called once the items that were done at the start have been yielded. It learns how
 	// many matching items the board had removed by then. Without Listed, a warning about those goes to slog.
 	Listed func(removed *wirepb.RemovedCount)
@@ -26,13 +29,13 @@ type FollowOptions struct {
 // FollowResults yields the done items of a pattern, and then every item as it is completed. Each
 // completion comes once, also when the leader changes, so a done item that is retried comes again with its
 // new result. If an item is removed or retried before its result could be read, it comes with InputGone
-// and ResultGone set. Cancelled items do not come.
+// and ResultGone set. Cancelled items do not come. An outdated result comes only once somebody accepts it.
 //
 // An error ends the sequence. It is ErrCompacted if the caller fell so far behind that the board no
 // longer knows which items were completed.
 func (b *Board) FollowResults(ctx context.Context, pattern string, opts FollowOptions) iter.Seq2[*wirepb.ItemResult, error] {
 	return func(yield func(*wirepb.ItemResult, error) bool) {
-		f := &follower{b: b, pattern: pattern, opts: opts, listed: map[completion]bool{},
+		f := &follower{b: b, pattern: pattern, opts: opts, listed: map[completion]bool{}, leftOut: map[string]completion{},
 			yield: func(item *wirepb.ItemResult) bool { return yield(item, nil) }}
 		if err := f.run(ctx); err != nil && err != errStopFollowing {
 			yield(nil, err)
@@ -75,6 +78,9 @@ type follower struct {
 	listedRev uint64
 	nextRev   uint64 // the events below it have been handled
 
+	// leftOut has the completions that were not yielded, because their results did not stand. They may yet be accepted.
+	leftOut map[string]completion
+
 	queue *wirepb.QueueAnswer // the latest count
 }
 
@@ -106,7 +112,10 @@ func (f *follower) run(ctx context.Context) error {
 	}
 	defer rest.Close()
 	const untilEmpty = false
-	return f.follow(ctx, rest, untilEmpty)
+	if err := f.follow(ctx, rest, untilEmpty); err != nil {
+		return err
+	}
+	return f.reportAccepted(ctx, slices.Collect(maps.Keys(f.leftOut)))
 }
 
 func (f *follower) count(ctx context.Context) (Read, error) {
@@ -122,13 +131,13 @@ func (f *follower) count(ctx context.Context) (Read, error) {
 	return at, nil
 }
 
-// watchOptions asks for the completions that have not been handled yet.
+// watchOptions asks for the events that have not been handled yet: completions, and edits, which include the accepting of a result.
 func (f *follower) watchOptions() WatchOptions {
-	return WatchOptions{Patterns: []string{f.pattern}, Kinds: []boardpb.Kind{boardpb.Kind_KIND_COMPLETE}, FromRev: f.nextRev}
+	return WatchOptions{Patterns: []string{f.pattern}, Kinds: []boardpb.Kind{boardpb.Kind_KIND_COMPLETE, boardpb.Kind_KIND_EDIT}, FromRev: f.nextRev}
 }
 
 func (f *follower) list(ctx context.Context) error {
-	for q := (&wirepb.ResultsQuery{Pattern: f.pattern, Limit: maxResultsPage}); ; {
+	for q := (&wirepb.ResultsQuery{Pattern: f.pattern, Limit: maxResultsPage, Outdated: f.opts.Outdated}); ; {
 		page, read, err := f.b.ResultsPage(ctx, q, ReadOptions{})
 		if err != nil {
 			return err
@@ -138,6 +147,10 @@ func (f *follower) list(ctx context.Context) error {
 			if !f.yield(item) {
 				return errStopFollowing
 			}
+		}
+		for _, item := range page.GetLeftOut() {
+			f.listed[completionOf(item)] = true
+			f.leftOut[item.Key] = completionOf(item)
 		}
 		q.After = page.GetNext()
 		if q.After == "" {
@@ -204,27 +217,59 @@ func (f *follower) nextEvents(ctx context.Context, watch *Watch) (events []*boar
 
 // report yields an item for each event that the first listing has not covered.
 func (f *follower) report(ctx context.Context, events []*boardpb.Event) error {
+	var edited []string
 	events = slices.DeleteFunc(events, func(e *boardpb.Event) bool {
 		if e.Rev > f.listedRev {
 			f.listed = nil
+		}
+		if e.Kind == boardpb.Kind_KIND_EDIT {
+			edited = append(edited, e.Key)
+			return true
 		}
 		_, listed := lookUp(f.listed, e)
 		return listed
 	})
 	for batch := range slices.Chunk(events, maxResultsPage) {
-		items, err := f.read(ctx, batch)
-		for f.pauseForOutage(ctx, err) {
-			items, err = f.read(ctx, batch)
+		var keys []string
+		for _, e := range batch {
+			keys = append(keys, e.Key)
 		}
+		items, err := f.read(ctx, keys)
 		if err != nil {
 			return err
 		}
 		for _, e := range batch {
+			delete(f.leftOut, e.Key)
 			item, found := lookUp(items, e)
 			if !found {
 				item = &wirepb.ItemResult{Key: e.Key, InputGone: true, ResultGone: true, Worker: e.Holder, DoneWallMs: e.WallMs,
 					Generation: e.Generation, Status: boardpb.ItemStatus_ITEM_STATUS_DONE}
 			}
+			if item == nil {
+				f.leftOut[e.Key] = completion{e.Key, e.WallMs, e.Generation}
+			} else if !f.yield(item) {
+				return errStopFollowing
+			}
+		}
+	}
+	return f.reportAccepted(ctx, edited)
+}
+
+// reportAccepted yields those of the keys whose results were left out, and stand now.
+func (f *follower) reportAccepted(ctx context.Context, keys []string) error {
+	keys = slices.DeleteFunc(keys, func(key string) bool { return f.leftOut[key] == completion{} })
+	slices.Sort(keys)
+	for batch := range slices.Chunk(keys, maxResultsPage) {
+		items, err := f.read(ctx, batch)
+		if err != nil {
+			return err
+		}
+		for _, key := range batch {
+			item := items[f.leftOut[key]]
+			if item == nil {
+				continue
+			}
+			delete(f.leftOut, key)
 			if !f.yield(item) {
 				return errStopFollowing
 			}
@@ -239,21 +284,27 @@ func (f *follower) pauseForOutage(ctx context.Context, err error) bool {
 	return err != nil && !final(err) && f.b.c.rest(ctx, time.Second) == nil
 }
 
-// read returns the items that the events report as completed, as far as they are still done.
-func (f *follower) read(ctx context.Context, events []*boardpb.Event) (map[completion]*wirepb.ItemResult, error) {
-	var keys []string
-	for _, e := range events {
-		keys = append(keys, e.Key)
+// read returns the completions of those keys that are still done, with nil for a result that does not stand. It outlasts an outage.
+func (f *follower) read(ctx context.Context, keys []string) (map[completion]*wirepb.ItemResult, error) {
+	q := &wirepb.ResultsQuery{Pattern: f.pattern, Keys: slices.Compact(slices.Sorted(slices.Values(keys))), Outdated: f.opts.Outdated}
+	items, err := f.readOnce(ctx, q)
+	for f.pauseForOutage(ctx, err) {
+		items, err = f.readOnce(ctx, q)
 	}
-	slices.Sort(keys)
-	keys = slices.Compact(keys)
+	return items, err
+}
+
+func (f *follower) readOnce(ctx context.Context, q *wirepb.ResultsQuery) (map[completion]*wirepb.ItemResult, error) {
 	items := map[completion]*wirepb.ItemResult{}
-	for page, err := range f.b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: f.pattern, Keys: keys}, ReadOptions{}) {
+	for page, err := range f.b.ResultPages(ctx, q, ReadOptions{}) {
 		if err != nil {
-			return items, err
+			return nil, err
 		}
 		for _, item := range page.GetItems() {
 			items[completionOf(item)] = item
+		}
+		for _, item := range page.GetLeftOut() {
+			items[completionOf(item)] = nil
 		}
 	}
 	return items, nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/worker/diskname"
 	wirepb "raftboard/transport/pb"
 )
@@ -151,17 +152,18 @@ type StuckError struct {
 	Pattern string
 	Parked  uint64 // items of the pattern that are parked
 	Stuck   uint64 // items of the pattern that are blocked until somebody acts
-	// Causes are up to 10 of the items on which somebody must act. The Status of each tells which of three kinds it is:
-	// a parked item, a cancelled item that others need, or a blocked item that waits for a pattern which no item has matched.
+	// Causes are up to 10 of the items on which somebody must act. Each is a parked item, a cancelled item that others need,
+	// an outdated item, or a blocked item that waits for a pattern which no item has matched.
 	Causes []*boardpb.Lease
 	// Stranded counts the items that wait for a worker whose disk can hold their files. It is nil if there are none.
 	Stranded *wirepb.Stranded
 }
 
 func (e *StuckError) Error() string {
-	keys := map[boardpb.ItemStatus][]string{}
+	keys := map[string][]string{}
 	for _, item := range e.Causes {
-		keys[item.Status()] = append(keys[item.Status()], item.GetKey())
+		status := marktext.StatusWord(item)
+		keys[status] = append(keys[status], item.GetKey())
 	}
 	text := fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d stuck", e.Pattern, e.Parked, e.Stuck)
 	if e.Stranded != nil {
@@ -171,13 +173,14 @@ func (e *StuckError) Error() string {
 		}
 		text += "; " + stranded
 	}
-	advise := func(status boardpb.ItemStatus, format string) {
+	advise := func(status, format string) {
 		if len(keys[status]) > 0 {
 			text += fmt.Sprintf(format, strings.Join(keys[status], ", "))
 		}
 	}
-	advise(boardpb.ItemStatus_ITEM_STATUS_PARKED, "; fix and retry %s")
-	advise(boardpb.ItemStatus_ITEM_STATUS_CANCELLED, "; retry the cancelled %s, or cancel the dependents too")
-	advise(boardpb.ItemStatus_ITEM_STATUS_BLOCKED, "; no item matches an after pattern of %s, so post one or finish that queue")
+	advise("parked", "; fix and retry %s")
+	advise("cancelled", "; retry the cancelled %s, or cancel the dependents too")
+	advise(marktext.WordOutdated, "; redo the outdated %s with raftboard retry KEY --outdated, or use raftboard accept KEY")
+	advise("blocked", "; no item matches an after pattern of %s, so post one or finish that queue")
 	return text
 }

@@ -9,6 +9,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/worker/resultwait"
 )
 
@@ -44,7 +45,8 @@ func waitForResult[T any](ctx context.Context, b *Board, key string, since uint6
 	if err != nil {
 		return Result[T]{Key: key}, fmt.Errorf("waiting for the result of %s: %w", key, b.explainUndeclared(ctx, err, key, asItem))
 	}
-	r := Result[T]{Key: key, Ref: item.ResultRef, Worker: item.Worker, Warnings: resultwait.Warnings(item), RepeatedStep: item.RepeatedStep}
+	r := Result[T]{Key: key, Ref: item.ResultRef, Worker: item.Worker, Warnings: resultwait.Warnings(item), RepeatedStep: item.RepeatedStep,
+		Incomplete: marktext.IsIncomplete(item, item.Gaps)}
 	for _, warning := range r.Warnings {
 		slog.Warn("raftboard: "+warning, "item", key)
 	}

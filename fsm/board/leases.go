@@ -12,6 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/lineage"
 )
 
 // LeaseFilter says which lease records are wanted.
@@ -19,6 +20,7 @@ type LeaseFilter struct {
 	Pattern          string // "" is every leased namespace
 	Holder           string // a principal: who holds it, or who finished it
 	Reclaimable      bool   // free because a lease expired, the oldest expiry first
+	Outdated         bool   // it waits to be redone or accepted
 	States           []boardpb.LeaseState
 	ExpiringWithinMs int64 // held, with at most so much time left
 	Limit            uint32
@@ -165,6 +167,8 @@ func (q *leaseQuery) peekCandidates(from string, each func(key string, l *boardp
 	// Cancelled items have the state of parked ones, and are in no index.
 	hasCancelled := slices.ContainsFunc(q.b.Counts(), func(c *boardpb.NamespaceCounts) bool { return c.Cancelled > 0 })
 	switch {
+	case q.f.Outdated:
+		q.b.WithdrawnItems(from, each)
 	case len(q.f.States) == 0, wantsOnly(held):
 		q.b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, from, each)
 	case wantsOnly(boardpb.LeaseState_LEASE_STATE_PARKED) && !hasCancelled:
@@ -177,7 +181,7 @@ func (q *leaseQuery) peekCandidates(from string, each func(key string, l *boardp
 // row tells whether a lease is wanted, and how it is shown.
 func (q *leaseQuery) row(l *boardpb.Lease) (LeaseRow, bool) {
 	switch {
-	case q.f.Holder != "" && l.Owner != q.f.Holder, !q.pattern.Match(l.Key):
+	case q.f.Holder != "" && l.Owner != q.f.Holder, !q.pattern.Match(l.Key), q.f.Outdated && !lineage.IsOutdated(l):
 		return LeaseRow{}, false
 	case q.f.Reclaimable:
 		return LeaseRow{Lease: l}, l.State == free && l.EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED

@@ -9,13 +9,18 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/lineage"
 )
+
+// remedyBytes is the room in a page for the words about a result that no longer stands.
+const remedyBytes = 256
 
 // ResultsQuery selects the items of a pattern.
 type ResultsQuery struct {
 	Pattern, After string
 	Limit          uint32
 	Unfinished     bool     // also the items that are not done; they have no result
+	Outdated       bool     // outdated and invalidated results are handed on too
 	Keys           []string // if not empty, only these keys, which must be in ascending order
 }
 
@@ -25,7 +30,7 @@ func Results(b *state.Board, pattern string, limit uint32, after string) (items 
 	return SelectResults(b, ResultsQuery{Pattern: pattern, Limit: limit, After: after})
 }
 
-// SelectResults is Results with more ways to select the items.
+// SelectResults is Results with more ways to select the items. It lists a done item whose result is not handed on as Withheld.
 func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next string, r *boardpb.Result) {
 	p, _, r := itemPattern(b, q.Pattern)
 	if r == nil && q.After != "" {
@@ -45,9 +50,15 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 		isWanted := l.State == done || q.Unfinished && l.Status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
 		if isWanted && p.Match(key) {
 			item := anyStatus(b, l)
+			if l.State == done && !q.Outdated && !HandsOn(b, l) {
+				item.Result, item.ResultGone, item.Withheld = nil, false, true
+			}
 			files := filelist.Bytes(item.Input.GetAttachments()) + filelist.Bytes(item.Result.GetAttachments())
 			texts := len(key) + len(l.ResultRef) + len(l.Reason) + len(l.RepeatedStep) + len(l.KeptWork) + len(l.DoubtfulWait) + noteBytes(b, key)
 			texts += len(l.Lineage.GetGaps().GetDoubtfulSource())
+			if by := lineage.OutdatedBy(l); by != "" { // the row's gaps, reason and remedy
+				texts += 2*len(by) + len(key) + remedyBytes
+			}
 			if !page.fits(texts + files + len(item.Input.GetValue()) + len(item.Result.GetValue())) {
 				next = last
 				return false

@@ -11,6 +11,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 const maxSearchText = 256
@@ -19,7 +20,7 @@ const maxSearchText = 256
 type SearchFilter struct {
 	Pattern     string
 	Text        string // in the key, a kept version or the reason of the last failure, in any letter case
-	Status      string // the word of an ItemStatus, "stalled", "retrying" or "looping"
+	Status      string // the word of an ItemStatus, "stalled", "retrying", "looping" or "outdated"
 	Holder      string
 	Count       bool // count all matches, instead of stopping at the end of the page
 	OldestFirst bool // return the items that were claimed longest ago, in one page
@@ -131,10 +132,10 @@ func newSearch(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool
 	if f.Status == "stalled" {
 		s.status = boardpb.ItemStatus_ITEM_STATUS_HELD
 	}
-	knownStatus := s.status != 0 || slices.Contains([]string{"", "retrying", "looping"}, f.Status)
+	knownStatus := s.status != 0 || slices.Contains([]string{"", "retrying", "looping", "outdated"}, f.Status)
 	switch {
 	case !knownStatus && review == nil:
-		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, looping, parked, cancelled and done", clip(f.Status))
+		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, looping, outdated, parked, cancelled and done", clip(f.Status))
 	case len(f.Text) > maxSearchText:
 		r = bad("text", "%d bytes; at most %d", len(f.Text), maxSearchText)
 	case f.OldestFirst && (f.Status == "" || f.After != ""):
@@ -164,6 +165,8 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 		})
 	case s.failure != nil, s.Status == "retrying", s.Status == "looping":
 		s.b.TriedItems(from, item)
+	case s.Status == "outdated":
+		s.b.WithdrawnItems(from, item)
 	case s.status != 0:
 		s.b.ItemsWithStatus(s.status, from, item)
 	case s.Holder != "":
@@ -184,6 +187,7 @@ func (s *search) acceptsItem(key string, l *boardpb.Lease) bool {
 	case s.Holder != "" && l.Owner != s.Holder,
 		s.Status == "stalled" && !s.stalled(l),
 		s.Status == "retrying" && !state.Retrying(l),
+		s.Status == "outdated" && !lineage.IsOutdated(l),
 		s.Status == "looping" && !isLooping(s.b, l):
 		return false
 	case s.failure != nil:

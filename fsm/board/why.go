@@ -10,6 +10,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/lineage"
 )
 
 // WhyRow is one thing that explains how a key or a phase stands: who is concerned, since when,
@@ -112,6 +113,11 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	case status == boardpb.ItemStatus_ITEM_STATUS_DONE:
 		rows = append(rows, WhyRow{What: "done", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("generation %d", l.Generation),
 			Wording: hint.New("{retry-done $key}", key)})
+		if lineage.StandingOf(l) != lineage.Good { // a later row has the command that suits it
+			rows[0].Wording = nil
+		}
+	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED && l.Lineage.GetLacksInput():
+		rows = append(rows, whyLacksInput(l))
 	case leaseinfo.IsParkedForRounds(l):
 		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "its result was sent back too often", Wording: hint.New("{retry $key}", key)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED && len(l.Previous) == 0 && inputHeader(b, l).GetTriggered():
@@ -151,6 +157,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	rows = append(rows, whyWaitedFor(b, l)...)
 	rows = append(rows, whyAnswers(b, l)...)
 	rows = append(rows, whyKept(b, l)...)
+	rows = append(rows, whyForgotten(b, l)...)
 	rows = append(rows, whyFamily(b, l)...)
 	rows = append(rows, whyRounds(b, l)...)
 	if lost := lostNeed(b, l); lost != "" {

@@ -9,6 +9,8 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/budgettext"
+	"raftboard/internal/format/marktext"
+	"raftboard/internal/fsm/lineage"
 )
 
 // `raftboard why KEY` explains an item in rows. This file makes the rows about what the item waits for, who may claim it,
@@ -20,11 +22,17 @@ const beyondScope = ", which this token does not cover"
 // whyBlocked says what an item waits for, and whether it waits in vain.
 func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	rows := []WhyRow{{What: "blocked", About: fmt.Sprintf("prerequisites not done: %d of %d", l.Unmet, len(l.Needs))}}
-	if l.Unmet == 0 {
-		rows[0].About = "it comes after items that have not ended"
-	}
-	if l.Wait != "" {
+	switch source := l.Lineage.GetHeldUpBy(); {
+	case source == l.Key: // whyOutdated says what to do
+		return []WhyRow{{What: "blocked", About: "its job cannot go on from its saved work"}}
+	case l.Wait != "":
 		rows = whySuspended(b, l)
+	case source != "" && b.Scope().Covers(source):
+		rows[0].About = "it would start from a result of " + source + " that is outdated"
+	case source != "":
+		rows[0].About = "it would start from a result that is outdated"
+	case l.Unmet == 0:
+		rows[0].About = "it comes after items that have not ended"
 	}
 	for _, key := range unmetNeeds(b, l, whyWaiting) {
 		if !b.Scope().Reaches(key) {
@@ -32,7 +40,7 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 			continue
 		}
 		need := b.Lease(key)
-		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + need.Status().Word(), Wording: hint.New("{why $key}", key)})
+		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + marktext.StatusWord(need), Wording: hint.New("{why $key}", key)})
 	}
 	for _, entry := range unmetAfter(b, l, whyWaiting) {
 		rows = append(rows, whyAfter(b, entry))
@@ -79,7 +87,7 @@ func whyAfter(b *state.Board, entry string) WhyRow {
 	p, _ := state.ParsePattern(entry)
 	if p.Literal() {
 		l := b.Lease(entry)
-		return WhyRow{What: "after", Who: l.Owner, About: entry + " is " + l.Status().Word(), Wording: hint.New("{why $key}", entry)}
+		return WhyRow{What: "after", Who: l.Owner, About: entry + " is " + marktext.StatusWord(l), Wording: hint.New("{why $key}", entry)}
 	}
 	items, pending, first := 0, 0, ""
 	b.ItemsUnder(p, nil, func(l *boardpb.Lease) bool {
@@ -112,6 +120,12 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 	switch {
 	case !b.Scope().Reaches(cause.Key):
 		return WhyRow{What: "stuck", About: "it cannot run until somebody acts on another item" + beyondScope}
+	case lineage.IsOutdated(cause):
+		return WhyRow{What: "stuck", About: "it cannot run while " + cause.Key + " is outdated; accept that as it is, or redo it",
+			Wording: hint.New("{retry-outdated $key}", cause.Key)}
+	case cause.State == parked && cause.Lineage.GetLacksInput() && !cause.Cancelled:
+		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked for lack of input",
+			Wording: hint.New("{why $key}", cause.Key)}
 	case cause.Cancelled:
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is cancelled",
 			Wording: hint.New("{retry-cancelled $key}", cause.Key)}

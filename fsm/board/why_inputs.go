@@ -1,6 +1,7 @@
 package board
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -8,24 +9,31 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/attempts"
 	"raftboard/internal/fsm/lineage"
 )
 
 // These rows of `raftboard why` concern the sources of an item: those that it needs, comes after, or was triggered by. An
-// item is outdated if it has used a result that a retry has since sent back.
+// item is outdated if it has used a result that has since been sent back or invalidated.
 
 // whyInputs says what the input of an item lacked, and why retention keeps the item.
 func whyInputs(b *state.Board, l *boardpb.Lease) []WhyRow {
 	rows := whyOutdated(b, l)
 	for _, gap := range marktext.Missing(lineage.Gaps(l)) {
-		rows = append(rows, WhyRow{What: "input", About: gap})
+		rows = append(rows, WhyRow{What: whatOfGaps(l), About: gap})
 	}
 	rows = append(rows, whyDoubtfulInput(b, l)...)
 	if entry := l.Lineage.GetSparedFor(); entry != "" {
 		rows = append(rows, WhyRow{What: "kept", About: "retention keeps its files for an item that comes after " + entry})
 	}
 	return rows
+}
+
+// whatOfGaps heads the rows about what an item's input lacks.
+func whatOfGaps(l *boardpb.Lease) string {
+	if l.State == done {
+		return marktext.WordIncomplete
+	}
+	return "input"
 }
 
 // whyDoubtfulInput names the source from which the item got a result that carried a warning. A source may be a pattern, so the
@@ -42,7 +50,7 @@ func whyDoubtfulInput(b *state.Board, l *boardpb.Lease) []WhyRow {
 	case slices.Contains(l.Needs, name):
 		source.Link = lineage.Needs
 	}
-	row := WhyRow{What: "input", About: marktext.Doubtful(name)}
+	row := WhyRow{What: whatOfGaps(l), About: marktext.Doubtful(name)}
 	b.ItemsOf(l, source, "", func(used *boardpb.Lease) bool {
 		found := b.Scope().Reaches(used.Key) && lineage.HasDoubtfulResult(used)
 		if found {
@@ -53,45 +61,41 @@ func whyDoubtfulInput(b *state.Board, l *boardpb.Lease) []WhyRow {
 	return []WhyRow{row}
 }
 
-// whyOutdated names the first few sources whose results the item has used, and which have since been sent back or become
-// outdated.
-func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
-	hasBegun := b.AtLevel(state.Level4) && (l.State == done || l.State == held)
-	named := map[string]bool{} // the keys that have a row
-	// marked is the source that the board has recorded as making this item outdated, or "".
-	marked := lineage.Gaps(l).GetOutdatedBy()
-	// add makes a row for the item used if its result was sent back, or is outdated itself. It tells whether more rows fit.
-	add := func(used *boardpb.Lease, sentBack bool) bool {
-		isOutdatedItself := marked != "" && used.State == done && lineage.OutdatedBy(used) != ""
-		mayAdd := len(rows) < whyWaiting && !named[used.Key] && b.Scope().Reaches(used.Key)
-		if mayAdd && (sentBack || isOutdatedItself) {
-			key := strings.Clone(used.Key)
-			row := WhyRow{What: "outdated", About: "it rests on the result of " + key + ", which is outdated", Wording: hint.New("{why $key}", key)}
-			if sentBack {
-				row.About = "it rests on a result of " + key + " that was sent back"
-				row.Wording = hint.New("{retry-dependents $key}", key)
-			}
-			named[key] = true
-			rows = append(rows, row)
-		}
-		return len(rows) < whyWaiting
+// whyOutdated says that an item's result or saved work no longer stands, and how to redo it. It goes only by the stored marks,
+// because an item that somebody has accepted is good, whatever it was made from.
+func whyOutdated(b *state.Board, l *boardpb.Lease) []WhyRow {
+	l = WithinScope(b, l)
+	row := WhyRow{What: marktext.Standing(l), About: marktext.Cause(l)}
+	switch standing, source := lineage.StandingOf(l), lineage.Gaps(l).GetOutdatedBy(); {
+	case row.What == "" && (source == "" || l.Cancelled):
+		return nil
+	case row.What == "": // the attempt that has the outdated input has not completed the item
+		row.What, row.About = marktext.WordOutdated, marktext.Outdated(source)
+	case standing == lineage.Moot:
+	case standing == lineage.Invalidated, !b.AtLevel(state.Level7):
+		row.Wording = hint.New("{retry-done $key}", l.Key)
+	default:
+		row.About += "; accept it as it is, or redo it"
+		row.Wording = hint.New("{retry-outdated $key}", l.Key)
 	}
-	for source := range lineage.Sources(l) {
-		// If the item has begun, check each item that it needs or comes after. Otherwise, and for the item that triggered it,
-		// only the recorded source counts.
-		if source.Link != lineage.Trigger && hasBegun {
-			b.ItemsOf(l, source, "", func(used *boardpb.Lease) bool {
-				const aboutToBeRetried = false
-				sentBack := used.Generation > 0 && attempts.Outdates(used, l, aboutToBeRetried, source.Link == lineage.After)
-				return add(used, sentBack)
-			})
-		} else if cause := b.Lease(source.Name); cause != nil && source.Name == marked && !l.Cancelled {
-			sentBack := cause.State != done || !source.Includes(l, cause)
-			add(cause, sentBack)
-		}
+	return []WhyRow{row}
+}
+
+// whyForgotten names the steps that a job dropped when it last went back to an earlier wait or step.
+func whyForgotten(b *state.Board, l *boardpb.Lease) []WhyRow {
+	job := b.JobWait(l.Key, "")
+	if len(job.GetForgotten()) == 0 || l.State == done {
+		return nil
 	}
-	if len(rows) == 0 && marked != "" { // the recorded source has been removed from the board, or the reader may not see it
-		rows = append(rows, WhyRow{What: "outdated", About: marktext.Outdated(marked)})
+	var names []string
+	for _, name := range job.Forgotten {
+		names = append(names, fmt.Sprintf("%+q", name))
 	}
-	return rows
+	return []WhyRow{{What: marktext.WhyForgot, About: "its job has gone back, and forgot these steps: " + SomeOf(names, job.ForgottenCount)}}
+}
+
+// whyLacksInput is the row of an item that the board has parked without a run.
+func whyLacksInput(l *boardpb.Lease) WhyRow {
+	return WhyRow{What: "parked", Since: l.EndedWallMs, About: "it has not run, because it lacks input; restore that and retry it, or let it run without",
+		Wording: hint.New("{accept $key}", l.Key)}
 }

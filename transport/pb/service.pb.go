@@ -1652,6 +1652,7 @@ type LeasesQuery struct {
 	ExpiringWithinMs int64                  `protobuf:"varint,5,opt,name=expiring_within_ms,json=expiringWithinMs,proto3" json:"expiring_within_ms,omitempty"`
 	Limit            uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
 	After            string                 `protobuf:"bytes,7,opt,name=after,proto3" json:"after,omitempty"`
+	Outdated         bool                   `protobuf:"varint,8,opt,name=outdated,proto3" json:"outdated,omitempty"` // only the items that wait to be redone or accepted; give the states too
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1733,6 +1734,13 @@ func (x *LeasesQuery) GetAfter() string {
 		return x.After
 	}
 	return ""
+}
+
+func (x *LeasesQuery) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
 }
 
 type EventsQuery struct {
@@ -2227,6 +2235,7 @@ type ResultsQuery struct {
 	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
 	Unfinished    bool                   `protobuf:"varint,4,opt,name=unfinished,proto3" json:"unfinished,omitempty"` // also the items that are not done
 	Keys          []string               `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty"`              // only these items of the pattern: at most 1000, ascending
+	Outdated      bool                   `protobuf:"varint,6,opt,name=outdated,proto3" json:"outdated,omitempty"`     // outdated and invalidated results count as done, and come with their values
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2294,6 +2303,13 @@ func (x *ResultsQuery) GetKeys() []string {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *ResultsQuery) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
 }
 
 // SearchQuery finds keys and items, in the order of their keys. An empty field does not restrict.
@@ -6542,10 +6558,11 @@ func (x *LeaseRow) GetLanding() *Landing {
 
 type QueueAnswer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// So that older clients do not take cancelled items for a success, parked includes them here. The Go client subtracts them.
+	// So that older clients do not take cancelled items for a success, parked includes them here. For the same reason, the
+	// outdated and invalidated ones of withdrawn count as cancelled instead of done. The Go client undoes both.
 	Counts *pb.NamespaceCounts `protobuf:"bytes,1,opt,name=counts,proto3" json:"counts,omitempty"`
 	Stuck  uint64              `protobuf:"varint,2,opt,name=stuck,proto3" json:"stuck,omitempty"` // blocked items that cannot run until somebody acts
-	// Up to 10 parked items that match, and the causes of stuck ones: parked or cancelled items that they need, and
+	// Up to 10 parked items that match, and the causes of stuck ones: parked, cancelled or outdated items that they need, and
 	// blocked items that come after a pattern which no item has matched.
 	Parked        []*pb.Lease `protobuf:"bytes,3,rep,name=parked,proto3" json:"parked,omitempty"`
 	Open          bool        `protobuf:"varint,4,opt,name=open,proto3" json:"open,omitempty"`                            // a rule says that more items are coming
@@ -6555,6 +6572,7 @@ type QueueAnswer struct {
 	Owed          uint64      `protobuf:"varint,8,opt,name=owed,proto3" json:"owed,omitempty"`                            // items that triggers have yet to post, because the board is full. counts has them as blocked
 	Feeders       *Feeders    `protobuf:"bytes,9,opt,name=feeders,proto3" json:"feeders,omitempty"`                       // if the query asks for them, and a trigger on done items feeds the pattern
 	Stranded      *Stranded   `protobuf:"bytes,10,opt,name=stranded,proto3" json:"stranded,omitempty"`                    // if there are any
+	Withdrawn     *Withdrawn  `protobuf:"bytes,11,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                  // if there are any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6659,6 +6677,100 @@ func (x *QueueAnswer) GetStranded() *Stranded {
 	return nil
 }
 
+func (x *QueueAnswer) GetWithdrawn() *Withdrawn {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return nil
+}
+
+// Withdrawn counts the items of a pattern whose results or saved work no longer stand (feature level 7).
+type Withdrawn struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Outdated    uint64                 `protobuf:"varint,1,opt,name=outdated,proto3" json:"outdated,omitempty"`       // done, from a result that was sent back or invalidated
+	Invalidated uint64                 `protobuf:"varint,2,opt,name=invalidated,proto3" json:"invalidated,omitempty"` // done, and their own results were invalidated
+	// A moot item is one that a trigger posted for such a result. No result is missing for it, because the trigger posts
+	// another item for the new one. If the pattern is its key, it counts as outdated, or as an ordinary cancelled item.
+	MootDone      uint64      `protobuf:"varint,3,opt,name=moot_done,json=mootDone,proto3" json:"moot_done,omitempty"`
+	MootCancelled uint64      `protobuf:"varint,4,opt,name=moot_cancelled,json=mootCancelled,proto3" json:"moot_cancelled,omitempty"`
+	OutdatedJobs  uint64      `protobuf:"varint,5,opt,name=outdated_jobs,json=outdatedJobs,proto3" json:"outdated_jobs,omitempty"` // unfinished, and blocked because their saved steps are outdated
+	Remedy        *pb.Wording `protobuf:"bytes,6,opt,name=remedy,proto3" json:"remedy,omitempty"`                                  // for the outdated and invalidated ones
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Withdrawn) Reset() {
+	*x = Withdrawn{}
+	mi := &file_transport_pb_service_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Withdrawn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Withdrawn) ProtoMessage() {}
+
+func (x *Withdrawn) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Withdrawn.ProtoReflect.Descriptor instead.
+func (*Withdrawn) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *Withdrawn) GetOutdated() uint64 {
+	if x != nil {
+		return x.Outdated
+	}
+	return 0
+}
+
+func (x *Withdrawn) GetInvalidated() uint64 {
+	if x != nil {
+		return x.Invalidated
+	}
+	return 0
+}
+
+func (x *Withdrawn) GetMootDone() uint64 {
+	if x != nil {
+		return x.MootDone
+	}
+	return 0
+}
+
+func (x *Withdrawn) GetMootCancelled() uint64 {
+	if x != nil {
+		return x.MootCancelled
+	}
+	return 0
+}
+
+func (x *Withdrawn) GetOutdatedJobs() uint64 {
+	if x != nil {
+		return x.OutdatedJobs
+	}
+	return 0
+}
+
+func (x *Withdrawn) GetRemedy() *pb.Wording {
+	if x != nil {
+		return x.Remedy
+	}
+	return nil
+}
+
 // Stranded are the ready items whose files no running worker can hold on its disk, and the items that wait for those.
 type Stranded struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6671,7 +6783,7 @@ type Stranded struct {
 
 func (x *Stranded) Reset() {
 	*x = Stranded{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6683,7 +6795,7 @@ func (x *Stranded) String() string {
 func (*Stranded) ProtoMessage() {}
 
 func (x *Stranded) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6696,7 +6808,7 @@ func (x *Stranded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stranded.ProtoReflect.Descriptor instead.
 func (*Stranded) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Stranded) GetItems() uint64 {
@@ -6736,7 +6848,7 @@ type Feeders struct {
 
 func (x *Feeders) Reset() {
 	*x = Feeders{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6748,7 +6860,7 @@ func (x *Feeders) String() string {
 func (*Feeders) ProtoMessage() {}
 
 func (x *Feeders) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6761,7 +6873,7 @@ func (x *Feeders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Feeders.ProtoReflect.Descriptor instead.
 func (*Feeders) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Feeders) GetAwaited() uint64 {
@@ -6814,18 +6926,20 @@ func (x *Feeders) GetPatterns() []string {
 }
 
 type ResultsAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Items         []*ItemResult          `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`          // go on after it, also from an empty page
-	Detailed      bool                   `protobuf:"varint,3,opt,name=detailed,proto3" json:"detailed,omitempty"` // the node knows unfinished, keys, and the fields of ItemResult from posted_pos on
-	Removed       *RemovedCount          `protobuf:"bytes,4,opt,name=removed,proto3" json:"removed,omitempty"`    // of the whole pattern; an older node leaves it out
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Items    []*ItemResult          `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
+	Next     string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`          // go on after it, also from an empty page
+	Detailed bool                   `protobuf:"varint,3,opt,name=detailed,proto3" json:"detailed,omitempty"` // the node knows unfinished, keys, and the fields of ItemResult from posted_pos on
+	Removed  *RemovedCount          `protobuf:"bytes,4,opt,name=removed,proto3" json:"removed,omitempty"`    // of the whole pattern; an older node leaves it out
+	// The done items that the page leaves out because they have a standing: only key, generation and done_wall_ms.
+	LeftOut       []*ItemResult `protobuf:"bytes,5,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ResultsAnswer) Reset() {
 	*x = ResultsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6837,7 +6951,7 @@ func (x *ResultsAnswer) String() string {
 func (*ResultsAnswer) ProtoMessage() {}
 
 func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6850,7 +6964,7 @@ func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
 func (*ResultsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ResultsAnswer) GetItems() []*ItemResult {
@@ -6881,6 +6995,13 @@ func (x *ResultsAnswer) GetRemoved() *RemovedCount {
 	return nil
 }
 
+func (x *ResultsAnswer) GetLeftOut() []*ItemResult {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
 // RemovedCount is how many items of a pattern purge and keep_done have removed in the life of the board.
 // It is exact if the two bounds are equal and incomplete is false.
 type RemovedCount struct {
@@ -6894,7 +7015,7 @@ type RemovedCount struct {
 
 func (x *RemovedCount) Reset() {
 	*x = RemovedCount{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6906,7 +7027,7 @@ func (x *RemovedCount) String() string {
 func (*RemovedCount) ProtoMessage() {}
 
 func (x *RemovedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6919,7 +7040,7 @@ func (x *RemovedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedCount.ProtoReflect.Descriptor instead.
 func (*RemovedCount) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RemovedCount) GetAtLeast() uint64 {
@@ -6972,13 +7093,18 @@ type ItemResult struct {
 	RepeatedStep     string                 `protobuf:"bytes,41,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"` // of a done item: its job used this step's name twice, so the result may be wrong
 	KeptWork         string                 `protobuf:"bytes,42,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`             // of a done item: its job stored this step or child after a wait had failed, and kept it when the wait was repeated
 	DoubtfulWait     string                 `protobuf:"bytes,43,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // of a done item: this wait gave its job a result that had a warning
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// "outdated" or "invalidated" for a result that no longer stands; reason says why. Unless the query asks for such results,
+	// the row has none, and its status is parked, or cancelled if it is moot. So a reader that looks no further does not use it.
+	Standing      string      `protobuf:"bytes,44,opt,name=standing,proto3" json:"standing,omitempty"`
+	Moot          bool        `protobuf:"varint,45,opt,name=moot,proto3" json:"moot,omitempty"`    // as in Withdrawn
+	Remedy        *pb.Wording `protobuf:"bytes,46,opt,name=remedy,proto3" json:"remedy,omitempty"` // with standing
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6990,7 +7116,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7003,7 +7129,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -7195,6 +7321,27 @@ func (x *ItemResult) GetDoubtfulWait() string {
 	return ""
 }
 
+func (x *ItemResult) GetStanding() string {
+	if x != nil {
+		return x.Standing
+	}
+	return ""
+}
+
+func (x *ItemResult) GetMoot() bool {
+	if x != nil {
+		return x.Moot
+	}
+	return false
+}
+
+func (x *ItemResult) GetRemedy() *pb.Wording {
+	if x != nil {
+		return x.Remedy
+	}
+	return nil
+}
+
 type EventsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Events        []*pb.Event            `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -7207,7 +7354,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7219,7 +7366,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7232,7 +7379,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -7276,7 +7423,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7288,7 +7435,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7301,7 +7448,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -7361,7 +7508,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7373,7 +7520,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7386,7 +7533,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -7506,7 +7653,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7518,7 +7665,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7531,7 +7678,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Room) GetBoardBytes() uint64 {
@@ -7599,7 +7746,7 @@ type RoomUse struct {
 
 func (x *RoomUse) Reset() {
 	*x = RoomUse{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7611,7 +7758,7 @@ func (x *RoomUse) String() string {
 func (*RoomUse) ProtoMessage() {}
 
 func (x *RoomUse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7624,7 +7771,7 @@ func (x *RoomUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
 func (*RoomUse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RoomUse) GetPrincipal() string {
@@ -7688,7 +7835,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7700,7 +7847,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7713,7 +7860,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -7760,7 +7907,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7772,7 +7919,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7785,7 +7932,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -7856,7 +8003,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7868,7 +8015,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7881,7 +8028,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -7922,7 +8069,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7934,7 +8081,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7947,7 +8094,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -7983,7 +8130,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7995,7 +8142,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8008,7 +8155,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *BoardRow) GetName() string {
@@ -8104,7 +8251,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8116,7 +8263,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8129,7 +8276,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -8217,7 +8364,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8229,7 +8376,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8242,7 +8389,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -8393,7 +8540,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8405,7 +8552,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8418,7 +8565,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -8476,7 +8623,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8488,7 +8635,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8501,7 +8648,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -8555,7 +8702,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8567,7 +8714,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8580,7 +8727,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -8643,7 +8790,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8655,7 +8802,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8668,7 +8815,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -8710,7 +8857,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8722,7 +8869,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8735,7 +8882,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -8811,7 +8958,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8823,7 +8970,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8836,7 +8983,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -8864,7 +9011,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8876,7 +9023,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8889,7 +9036,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -8927,7 +9074,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8939,7 +9086,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8952,7 +9099,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -8996,7 +9143,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9008,7 +9155,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9021,7 +9168,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -9067,7 +9214,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9079,7 +9226,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9092,7 +9239,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -9154,7 +9301,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9166,7 +9313,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9179,7 +9326,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -9207,7 +9354,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9219,7 +9366,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9232,7 +9379,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -9275,7 +9422,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9287,7 +9434,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9300,7 +9447,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -9402,7 +9549,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9414,7 +9561,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9427,7 +9574,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 type SessionResponse struct {
@@ -9455,7 +9602,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9467,7 +9614,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9480,7 +9627,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -9584,7 +9731,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9596,7 +9743,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9609,7 +9756,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -9647,7 +9794,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9659,7 +9806,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9672,7 +9819,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -9800,7 +9947,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9812,7 +9959,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9825,7 +9972,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -9963,7 +10110,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9975,7 +10122,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9988,7 +10135,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -10016,7 +10163,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10028,7 +10175,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10041,7 +10188,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -10071,7 +10218,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10083,7 +10230,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10096,7 +10243,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -10136,7 +10283,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10148,7 +10295,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10161,7 +10308,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -10180,7 +10327,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10192,7 +10339,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10205,7 +10352,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -10227,7 +10374,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10239,7 +10386,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10252,7 +10399,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -10292,7 +10439,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10304,7 +10451,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10317,7 +10464,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -10338,7 +10485,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10350,7 +10497,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10363,7 +10510,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -10403,7 +10550,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10415,7 +10562,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10428,7 +10575,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -10517,7 +10664,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10529,7 +10676,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10542,7 +10689,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -10603,7 +10750,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10615,7 +10762,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10628,7 +10775,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -10649,7 +10796,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10661,7 +10808,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10674,7 +10821,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -10707,7 +10854,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10719,7 +10866,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10732,7 +10879,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -10767,7 +10914,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10779,7 +10926,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10792,7 +10939,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -10930,7 +11077,7 @@ type MemoryBudget struct {
 
 func (x *MemoryBudget) Reset() {
 	*x = MemoryBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10942,7 +11089,7 @@ func (x *MemoryBudget) String() string {
 func (*MemoryBudget) ProtoMessage() {}
 
 func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10955,7 +11102,7 @@ func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
 func (*MemoryBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *MemoryBudget) GetBudgetBytes() uint64 {
@@ -11024,7 +11171,7 @@ type DiskBudget struct {
 
 func (x *DiskBudget) Reset() {
 	*x = DiskBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11036,7 +11183,7 @@ func (x *DiskBudget) String() string {
 func (*DiskBudget) ProtoMessage() {}
 
 func (x *DiskBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11049,7 +11196,7 @@ func (x *DiskBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskBudget.ProtoReflect.Descriptor instead.
 func (*DiskBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *DiskBudget) GetBudgetBytes() uint64 {
@@ -11157,7 +11304,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11169,7 +11316,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11182,7 +11329,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *NodeState) GetId() string {
@@ -11484,7 +11631,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11496,7 +11643,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11509,7 +11656,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RoundTrip) GetNodeId() string {
@@ -11552,7 +11699,7 @@ type BackupState struct {
 
 func (x *BackupState) Reset() {
 	*x = BackupState{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11564,7 +11711,7 @@ func (x *BackupState) String() string {
 func (*BackupState) ProtoMessage() {}
 
 func (x *BackupState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11577,7 +11724,7 @@ func (x *BackupState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupState.ProtoReflect.Descriptor instead.
 func (*BackupState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *BackupState) GetEveryMs() int64 {
@@ -11658,7 +11805,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11670,7 +11817,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11683,7 +11830,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 type NodesResponse struct {
@@ -11695,7 +11842,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11707,7 +11854,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11720,7 +11867,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -11739,7 +11886,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11751,7 +11898,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11764,7 +11911,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *AddRequest) GetName() string {
@@ -11783,7 +11930,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11795,7 +11942,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11808,7 +11955,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -11828,7 +11975,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11840,7 +11987,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11853,7 +12000,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -11879,7 +12026,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11891,7 +12038,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11904,7 +12051,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -11923,7 +12070,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11935,7 +12082,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11948,7 +12095,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -11967,7 +12114,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11979,7 +12126,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11992,7 +12139,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -12011,7 +12158,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12023,7 +12170,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12036,7 +12183,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -12055,7 +12202,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12067,7 +12214,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12080,7 +12227,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -12099,7 +12246,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12111,7 +12258,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12124,7 +12271,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -12143,7 +12290,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12155,7 +12302,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12168,7 +12315,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -12191,7 +12338,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12203,7 +12350,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12216,7 +12363,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -12267,7 +12414,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12279,7 +12426,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12292,7 +12439,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -12339,7 +12486,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12351,7 +12498,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12364,7 +12511,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -12385,7 +12532,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12397,7 +12544,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12410,7 +12557,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -12442,7 +12589,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12454,7 +12601,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12467,7 +12614,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 type MembersResponse struct {
@@ -12488,7 +12635,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12500,7 +12647,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12513,7 +12660,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -12597,7 +12744,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12609,7 +12756,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12622,7 +12769,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -12659,7 +12806,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12671,7 +12818,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12684,7 +12831,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -12739,7 +12886,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12751,7 +12898,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12764,7 +12911,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -12841,7 +12988,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12853,7 +13000,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12866,7 +13013,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -12901,7 +13048,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12913,7 +13060,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12926,7 +13073,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -12962,7 +13109,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12974,7 +13121,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12987,7 +13134,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -13029,7 +13176,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13041,7 +13188,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13054,7 +13201,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -13094,7 +13241,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13106,7 +13253,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13119,7 +13266,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -13177,7 +13324,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13189,7 +13336,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13202,7 +13349,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -13249,7 +13396,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13261,7 +13408,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13274,7 +13421,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -13294,7 +13441,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13306,7 +13453,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13319,7 +13466,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -13345,7 +13492,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13357,7 +13504,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13370,7 +13517,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -13390,7 +13537,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13402,7 +13549,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13415,7 +13562,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -13441,7 +13588,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13453,7 +13600,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13466,7 +13613,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -13487,7 +13634,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13499,7 +13646,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13512,7 +13659,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -13545,7 +13692,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13557,7 +13704,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13570,7 +13717,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *NodeStatusRequest) GetUptimeMs() int64 {
@@ -13589,7 +13736,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[154]
+	mi := &file_transport_pb_service_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13601,7 +13748,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[154]
+	mi := &file_transport_pb_service_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13614,7 +13761,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{154}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -13730,7 +13877,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tDumpQuery\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"\xf3\x01\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"\x8f\x02\n" +
 	"\vLeasesQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x16\n" +
 	"\x06holder\x18\x02 \x01(\tR\x06holder\x12 \n" +
@@ -13738,7 +13885,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06states\x18\x04 \x03(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x06states\x12,\n" +
 	"\x12expiring_within_ms\x18\x05 \x01(\x03R\x10expiringWithinMs\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05after\x18\a \x01(\tR\x05after\"\x88\x02\n" +
+	"\x05after\x18\a \x01(\tR\x05after\x12\x1a\n" +
+	"\boutdated\x18\b \x01(\bR\boutdated\"\x88\x02\n" +
 	"\vEventsQuery\x12\x1b\n" +
 	"\tafter_rev\x18\x01 \x01(\x04R\bafterRev\x12\x1b\n" +
 	"\tafter_sub\x18\x02 \x01(\rR\bafterSub\x12&\n" +
@@ -13774,7 +13922,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\fEndingsQuery\x12\x14\n" +
 	"\x05loops\x18\x01 \x03(\tR\x05loops\"@\n" +
 	"\rEndingsAnswer\x12/\n" +
-	"\x05ended\x18\x01 \x03(\v2\x19.raftboard.board.v1.EndedR\x05ended\"\x88\x01\n" +
+	"\x05ended\x18\x01 \x03(\v2\x19.raftboard.board.v1.EndedR\x05ended\"\xa4\x01\n" +
 	"\fResultsQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
@@ -13782,7 +13930,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"unfinished\x18\x04 \x01(\bR\n" +
 	"unfinished\x12\x12\n" +
-	"\x04keys\x18\x05 \x03(\tR\x04keys\"\x86\x02\n" +
+	"\x04keys\x18\x05 \x03(\tR\x04keys\x12\x1a\n" +
+	"\boutdated\x18\x06 \x01(\bR\boutdated\"\x86\x02\n" +
 	"\vSearchQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x16\n" +
@@ -14122,7 +14271,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04rule\x18\n" +
 	" \x01(\tR\x04rule\x122\n" +
 	"\arunning\x18\v \x01(\v2\x18.raftboard.v1.AttemptRowR\arunning\x12/\n" +
-	"\alanding\x18\f \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\x9b\x03\n" +
+	"\alanding\x18\f \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\xd2\x03\n" +
 	"\vQueueAnswer\x12;\n" +
 	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x14\n" +
 	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\x121\n" +
@@ -14135,7 +14284,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04owed\x18\b \x01(\x04R\x04owed\x12/\n" +
 	"\afeeders\x18\t \x01(\v2\x15.raftboard.v1.FeedersR\afeeders\x122\n" +
 	"\bstranded\x18\n" +
-	" \x01(\v2\x16.raftboard.v1.StrandedR\bstranded\"H\n" +
+	" \x01(\v2\x16.raftboard.v1.StrandedR\bstranded\x125\n" +
+	"\twithdrawn\x18\v \x01(\v2\x17.raftboard.v1.WithdrawnR\twithdrawn\"\xe7\x01\n" +
+	"\tWithdrawn\x12\x1a\n" +
+	"\boutdated\x18\x01 \x01(\x04R\boutdated\x12 \n" +
+	"\vinvalidated\x18\x02 \x01(\x04R\vinvalidated\x12\x1b\n" +
+	"\tmoot_done\x18\x03 \x01(\x04R\bmootDone\x12%\n" +
+	"\x0emoot_cancelled\x18\x04 \x01(\x04R\rmootCancelled\x12#\n" +
+	"\routdated_jobs\x18\x05 \x01(\x04R\foutdatedJobs\x123\n" +
+	"\x06remedy\x18\x06 \x01(\v2\x1b.raftboard.board.v1.WordingR\x06remedy\"H\n" +
 	"\bStranded\x12\x14\n" +
 	"\x05items\x18\x01 \x01(\x04R\x05items\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +
@@ -14147,18 +14304,19 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06parked\x18\x04 \x01(\x04R\x06parked\x12\x14\n" +
 	"\x05stuck\x18\x05 \x01(\x04R\x05stuck\x12#\n" +
 	"\rposted_before\x18\x06 \x01(\x04R\fpostedBefore\x12\x1a\n" +
-	"\bpatterns\x18\a \x03(\tR\bpatterns\"\xa5\x01\n" +
+	"\bpatterns\x18\a \x03(\tR\bpatterns\"\xda\x01\n" +
 	"\rResultsAnswer\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.v1.ItemResultR\x05items\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x12\x1a\n" +
 	"\bdetailed\x18\x03 \x01(\bR\bdetailed\x124\n" +
-	"\aremoved\x18\x04 \x01(\v2\x1a.raftboard.v1.RemovedCountR\aremoved\"b\n" +
+	"\aremoved\x18\x04 \x01(\v2\x1a.raftboard.v1.RemovedCountR\aremoved\x123\n" +
+	"\bleft_out\x18\x05 \x03(\v2\x18.raftboard.v1.ItemResultR\aleftOut\"b\n" +
 	"\fRemovedCount\x12\x19\n" +
 	"\bat_least\x18\x01 \x01(\x04R\aatLeast\x12\x17\n" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\x8b\b\n" +
+	"incomplete\"\xf0\b\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -14198,7 +14356,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04sums\x18( \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12#\n" +
 	"\rrepeated_step\x18) \x01(\tR\frepeatedStep\x12\x1b\n" +
 	"\tkept_work\x18* \x01(\tR\bkeptWork\x12#\n" +
-	"\rdoubtful_wait\x18+ \x01(\tR\fdoubtfulWait\"\x96\x01\n" +
+	"\rdoubtful_wait\x18+ \x01(\tR\fdoubtfulWait\x12\x1a\n" +
+	"\bstanding\x18, \x01(\tR\bstanding\x12\x12\n" +
+	"\x04moot\x18- \x01(\bR\x04moot\x123\n" +
+	"\x06remedy\x18. \x01(\v2\x1b.raftboard.board.v1.WordingR\x06remedy\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
@@ -14818,7 +14979,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 155)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 156)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),             // 0: raftboard.v1.Consistency
 	(Change)(0),                  // 1: raftboard.v1.Change
@@ -14889,187 +15050,188 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*LeasesAnswer)(nil),         // 66: raftboard.v1.LeasesAnswer
 	(*LeaseRow)(nil),             // 67: raftboard.v1.LeaseRow
 	(*QueueAnswer)(nil),          // 68: raftboard.v1.QueueAnswer
-	(*Stranded)(nil),             // 69: raftboard.v1.Stranded
-	(*Feeders)(nil),              // 70: raftboard.v1.Feeders
-	(*ResultsAnswer)(nil),        // 71: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),         // 72: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),           // 73: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),         // 74: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),       // 75: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),          // 76: raftboard.v1.StatsAnswer
-	(*Room)(nil),                 // 77: raftboard.v1.Room
-	(*RoomUse)(nil),              // 78: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),           // 79: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),             // 80: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),           // 81: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),         // 82: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),             // 83: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),           // 84: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),        // 85: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),          // 86: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),             // 87: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),          // 88: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),      // 89: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),         // 90: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),         // 91: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),          // 92: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),        // 93: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),            // 94: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),               // 95: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),            // 96: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),           // 97: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),       // 98: raftboard.v1.SessionRequest
-	(*Cancel)(nil),               // 99: raftboard.v1.Cancel
-	(*SessionResponse)(nil),      // 100: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),              // 101: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),         // 102: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),        // 103: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),       // 104: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),      // 105: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),          // 106: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),          // 107: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),          // 108: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),           // 109: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),             // 110: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),        // 111: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),       // 112: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),         // 113: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),        // 114: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),            // 115: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),        // 116: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),       // 117: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),         // 118: raftboard.v1.MemoryBudget
-	(*DiskBudget)(nil),           // 119: raftboard.v1.DiskBudget
-	(*NodeState)(nil),            // 120: raftboard.v1.NodeState
-	(*RoundTrip)(nil),            // 121: raftboard.v1.RoundTrip
-	(*BackupState)(nil),          // 122: raftboard.v1.BackupState
-	(*NodesRequest)(nil),         // 123: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),        // 124: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),           // 125: raftboard.v1.AddRequest
-	(*AddResponse)(nil),          // 126: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),        // 127: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),       // 128: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),       // 129: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),      // 130: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),        // 131: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),       // 132: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),      // 133: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),     // 134: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),      // 135: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),     // 136: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),      // 137: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),        // 138: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),       // 139: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),      // 140: raftboard.v1.MembersResponse
-	(*Timing)(nil),               // 141: raftboard.v1.Timing
-	(*HelloRequest)(nil),         // 142: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),        // 143: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),        // 144: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),       // 145: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),          // 146: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),         // 147: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),       // 148: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),      // 149: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),         // 150: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),        // 151: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),        // 152: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),       // 153: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),        // 154: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),       // 155: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),    // 156: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil),   // 157: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),           // 158: raftboard.board.v1.Command
-	(*pb.Result)(nil),            // 159: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),         // 160: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),         // 161: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),       // 162: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),       // 163: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),            // 164: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),           // 165: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),      // 166: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),        // 167: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),            // 168: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),         // 169: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),         // 170: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),           // 171: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),            // 172: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),           // 173: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),             // 174: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),            // 175: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),        // 176: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),            // 177: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),            // 178: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),          // 179: raftboard.v1.ReviewQuery
-	(*AttachmentsQuery)(nil),     // 180: raftboard.v1.AttachmentsQuery
-	(*StepsQuery)(nil),           // 181: raftboard.v1.StepsQuery
-	(*WaitsQuery)(nil),           // 182: raftboard.v1.WaitsQuery
-	(pb.LeaseState)(0),           // 183: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 184: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 185: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 186: raftboard.board.v1.NamespaceCounts
-	(*pb.Spending)(nil),          // 187: raftboard.board.v1.Spending
-	(*pb.Ended)(nil),             // 188: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 189: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 190: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 191: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 192: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 193: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 194: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 195: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 196: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 197: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 198: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 199: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 200: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 201: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 202: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 203: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 204: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 205: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 206: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 207: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 208: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 209: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 210: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 211: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 212: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 213: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 214: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 215: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 216: raftboard.v1.StepsAnswer
-	(*WaitsAnswer)(nil),          // 217: raftboard.v1.WaitsAnswer
-	(*pb.Entry)(nil),             // 218: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 219: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 220: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 221: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 222: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 223: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 224: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 225: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 226: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 227: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 228: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 229: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 230: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 231: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 232: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 233: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 234: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 235: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 236: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 237: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 238: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 239: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 240: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 241: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 242: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 243: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 244: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 245: raftboard.board.v1.Actor
+	(*Withdrawn)(nil),            // 69: raftboard.v1.Withdrawn
+	(*Stranded)(nil),             // 70: raftboard.v1.Stranded
+	(*Feeders)(nil),              // 71: raftboard.v1.Feeders
+	(*ResultsAnswer)(nil),        // 72: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),         // 73: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),           // 74: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),         // 75: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),       // 76: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),          // 77: raftboard.v1.StatsAnswer
+	(*Room)(nil),                 // 78: raftboard.v1.Room
+	(*RoomUse)(nil),              // 79: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),           // 80: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),             // 81: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),           // 82: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),         // 83: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),             // 84: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),           // 85: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),        // 86: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),          // 87: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),             // 88: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),          // 89: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),      // 90: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),         // 91: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),         // 92: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),          // 93: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),        // 94: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),            // 95: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),               // 96: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),            // 97: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),           // 98: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),       // 99: raftboard.v1.SessionRequest
+	(*Cancel)(nil),               // 100: raftboard.v1.Cancel
+	(*SessionResponse)(nil),      // 101: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),              // 102: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),         // 103: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),        // 104: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),       // 105: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),      // 106: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),          // 107: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),          // 108: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),          // 109: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),           // 110: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),             // 111: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),        // 112: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),       // 113: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),         // 114: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),        // 115: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),            // 116: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),        // 117: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),       // 118: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),         // 119: raftboard.v1.MemoryBudget
+	(*DiskBudget)(nil),           // 120: raftboard.v1.DiskBudget
+	(*NodeState)(nil),            // 121: raftboard.v1.NodeState
+	(*RoundTrip)(nil),            // 122: raftboard.v1.RoundTrip
+	(*BackupState)(nil),          // 123: raftboard.v1.BackupState
+	(*NodesRequest)(nil),         // 124: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),        // 125: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),           // 126: raftboard.v1.AddRequest
+	(*AddResponse)(nil),          // 127: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),        // 128: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),       // 129: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),       // 130: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),      // 131: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),        // 132: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),       // 133: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),      // 134: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),     // 135: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),      // 136: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),     // 137: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),      // 138: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),        // 139: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),       // 140: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),      // 141: raftboard.v1.MembersResponse
+	(*Timing)(nil),               // 142: raftboard.v1.Timing
+	(*HelloRequest)(nil),         // 143: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),        // 144: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),        // 145: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),       // 146: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),          // 147: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),         // 148: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),       // 149: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 150: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),         // 151: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),        // 152: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),        // 153: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),       // 154: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),        // 155: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),       // 156: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),    // 157: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil),   // 158: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),           // 159: raftboard.board.v1.Command
+	(*pb.Result)(nil),            // 160: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 161: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 162: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 163: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 164: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 165: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 166: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 167: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 168: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 169: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 170: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 171: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 172: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 173: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 174: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 175: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 176: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 177: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 178: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 179: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 180: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 181: raftboard.v1.AttachmentsQuery
+	(*StepsQuery)(nil),           // 182: raftboard.v1.StepsQuery
+	(*WaitsQuery)(nil),           // 183: raftboard.v1.WaitsQuery
+	(pb.LeaseState)(0),           // 184: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 185: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 186: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 187: raftboard.board.v1.NamespaceCounts
+	(*pb.Spending)(nil),          // 188: raftboard.board.v1.Spending
+	(*pb.Ended)(nil),             // 189: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 190: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 191: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 192: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 193: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 194: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 195: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 196: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 197: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 198: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 199: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 200: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 201: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 202: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 203: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 204: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 205: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 206: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 207: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 208: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 209: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 210: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 211: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 212: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 213: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 214: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 215: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 216: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 217: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 218: raftboard.v1.WaitsAnswer
+	(*pb.Entry)(nil),             // 219: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 220: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 221: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 222: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 223: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 224: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 225: raftboard.board.v1.Count
+	(*pb.Wording)(nil),           // 226: raftboard.board.v1.Wording
+	(*pb.Attachment)(nil),        // 227: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 228: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 229: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 230: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 231: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 232: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 233: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),             // 234: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 235: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 236: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 237: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 238: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 239: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 240: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 241: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 242: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 243: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 244: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 245: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 246: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	158, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	159, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	159, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	160, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	3,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	7,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -15097,18 +15259,18 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	55,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
 	59,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
 	57,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	160, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	161, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	162, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	163, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	164, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	165, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	166, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	167, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	168, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	169, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	161, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	162, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	163, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	164, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	165, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	166, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	167, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	168, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	169, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	170, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
 	41,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	170, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	171, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
 	15,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
 	18,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
 	22,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
@@ -15116,86 +15278,86 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	24,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
 	25,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
 	26,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	171, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	172, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	173, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	174, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	175, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
-	176, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
-	177, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
-	178, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	179, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	180, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	181, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
-	182, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
-	183, // 60: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	184, // 61: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	172, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	173, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	174, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	175, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	176, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	177, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	178, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
+	179, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
+	180, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	181, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	182, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
+	183, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
+	184, // 60: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	185, // 61: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
 	14,  // 62: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
 	17,  // 63: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	185, // 64: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	186, // 65: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	187, // 66: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
-	188, // 67: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	186, // 64: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	187, // 65: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	188, // 66: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
+	189, // 67: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
 	28,  // 68: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
 	67,  // 69: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
 	29,  // 70: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
 	29,  // 71: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
 	29,  // 72: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
 	29,  // 73: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	189, // 74: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	190, // 74: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
 	31,  // 75: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
 	33,  // 76: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
 	34,  // 77: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	190, // 78: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	186, // 79: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	191, // 78: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	187, // 79: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
 	36,  // 80: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	191, // 81: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	192, // 81: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
 	29,  // 82: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	192, // 83: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	193, // 83: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
 	38,  // 84: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
 	40,  // 85: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	193, // 86: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	194, // 87: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	159, // 88: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	194, // 86: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	195, // 87: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	160, // 88: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
 	3,   // 89: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	188, // 90: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	189, // 90: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
 	61,  // 91: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
 	62,  // 92: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
 	64,  // 93: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
 	65,  // 94: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
 	66,  // 95: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	74,  // 96: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	75,  // 97: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	76,  // 98: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	82,  // 99: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	97,  // 100: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	84,  // 101: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	86,  // 102: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	85,  // 103: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	93,  // 104: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	94,  // 105: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	81,  // 106: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	75,  // 96: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	76,  // 97: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	77,  // 98: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	83,  // 99: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	98,  // 100: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	85,  // 101: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	87,  // 102: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	86,  // 103: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	94,  // 104: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	95,  // 105: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	82,  // 106: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
 	68,  // 107: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	71,  // 108: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	72,  // 108: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
 	27,  // 109: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	88,  // 110: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	91,  // 111: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	89,  // 112: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	90,  // 113: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	92,  // 114: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	89,  // 110: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	92,  // 111: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	90,  // 112: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	91,  // 113: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	93,  // 114: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
 	58,  // 115: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	195, // 116: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	196, // 117: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	197, // 118: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	198, // 119: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	199, // 120: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	200, // 121: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	201, // 122: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	202, // 123: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	203, // 124: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	204, // 125: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	196, // 116: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	197, // 117: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	198, // 118: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	199, // 119: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	200, // 120: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	201, // 121: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	202, // 122: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	203, // 123: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	204, // 124: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	205, // 125: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
 	42,  // 126: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	205, // 127: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	206, // 127: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
 	16,  // 128: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
 	19,  // 129: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
 	30,  // 130: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
@@ -15203,209 +15365,213 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	35,  // 132: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
 	37,  // 133: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
 	39,  // 134: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	206, // 135: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	207, // 136: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	208, // 137: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	209, // 138: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	210, // 139: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	211, // 140: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	212, // 141: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	213, // 142: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	214, // 143: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	215, // 144: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	216, // 145: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	217, // 146: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
-	218, // 147: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	219, // 148: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	220, // 149: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	189, // 150: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	221, // 151: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	218, // 152: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	189, // 153: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	207, // 135: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	208, // 136: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	209, // 137: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	210, // 138: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	211, // 139: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	212, // 140: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	213, // 141: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	214, // 142: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	215, // 143: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	216, // 144: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	217, // 145: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	218, // 146: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	219, // 147: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	220, // 148: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	221, // 149: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	190, // 150: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	222, // 151: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	219, // 152: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	190, // 153: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
 	63,  // 154: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	218, // 155: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	219, // 156: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	189, // 157: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	219, // 155: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	220, // 156: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	190, // 157: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
 	67,  // 158: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	219, // 159: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	190, // 160: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	222, // 161: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	223, // 162: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	186, // 163: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	219, // 164: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	220, // 159: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	191, // 160: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	223, // 161: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	224, // 162: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	187, // 163: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	220, // 164: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
 	17,  // 165: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	224, // 166: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	70,  // 167: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	69,  // 168: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	73,  // 169: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	72,  // 170: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	189, // 171: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	189, // 172: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	190, // 173: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	223, // 174: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	225, // 175: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	225, // 176: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	226, // 177: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	224, // 178: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	227, // 179: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	228, // 180: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	186, // 181: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	229, // 182: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	77,  // 183: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	230, // 184: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	186, // 185: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	227, // 186: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	231, // 187: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	79,  // 188: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	78,  // 189: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	232, // 190: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	220, // 191: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	233, // 192: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 193: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	218, // 194: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	218, // 195: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	189, // 196: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	189, // 197: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	80,  // 198: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	83,  // 199: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	234, // 200: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	189, // 201: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	218, // 202: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	189, // 203: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	87,  // 204: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	96,  // 205: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	218, // 206: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	235, // 207: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	236, // 208: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	237, // 209: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	238, // 210: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	88,  // 211: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	239, // 212: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	96,  // 213: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	95,  // 214: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	222, // 215: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	224, // 216: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	223, // 217: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	232, // 218: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	240, // 219: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	241, // 220: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	219, // 221: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 222: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 223: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	99,  // 224: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	98,  // 225: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 226: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	60,  // 227: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	101, // 228: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	100, // 229: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	140, // 230: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 231: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	184, // 232: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	106, // 233: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	218, // 234: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	107, // 235: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	108, // 236: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	110, // 237: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	159, // 238: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	189, // 239: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	140, // 240: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	102, // 241: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	103, // 242: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	109, // 243: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	227, // 244: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	218, // 245: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	189, // 246: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	113, // 247: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	114, // 248: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	115, // 249: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	242, // 250: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	234, // 251: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	120, // 252: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 253: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	83,  // 254: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	118, // 255: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	119, // 256: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 257: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	122, // 258: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	121, // 259: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	243, // 260: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	120, // 261: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 262: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	118, // 263: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	119, // 264: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 265: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	244, // 266: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	245, // 267: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	244, // 268: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	141, // 269: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	244, // 270: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 271: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	244, // 272: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	141, // 273: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	244, // 274: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	244, // 275: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	141, // 276: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	244, // 277: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	158, // 278: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	148, // 279: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	159, // 280: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 281: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	149, // 282: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	159, // 283: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	120, // 284: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	98,  // 285: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 286: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 287: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	102, // 288: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	104, // 289: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	111, // 290: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	116, // 291: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	123, // 292: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	125, // 293: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	127, // 294: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	129, // 295: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	131, // 296: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	133, // 297: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	135, // 298: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	137, // 299: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	139, // 300: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	142, // 301: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	144, // 302: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	146, // 303: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	148, // 304: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	150, // 305: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	152, // 306: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	156, // 307: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	154, // 308: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	100, // 309: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 310: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 311: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	103, // 312: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	105, // 313: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	112, // 314: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	117, // 315: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	124, // 316: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	126, // 317: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	128, // 318: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	130, // 319: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	132, // 320: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	134, // 321: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	136, // 322: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	138, // 323: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	140, // 324: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	143, // 325: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	145, // 326: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	147, // 327: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	149, // 328: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	151, // 329: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	153, // 330: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	157, // 331: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	155, // 332: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	309, // [309:333] is the sub-list for method output_type
-	285, // [285:309] is the sub-list for method input_type
-	285, // [285:285] is the sub-list for extension type_name
-	285, // [285:285] is the sub-list for extension extendee
-	0,   // [0:285] is the sub-list for field type_name
+	225, // 166: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	71,  // 167: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	70,  // 168: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	69,  // 169: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
+	226, // 170: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
+	74,  // 171: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	73,  // 172: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	74,  // 173: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
+	190, // 174: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	190, // 175: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	191, // 176: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	224, // 177: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	227, // 178: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	227, // 179: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	228, // 180: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	225, // 181: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	226, // 182: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
+	229, // 183: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	230, // 184: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	187, // 185: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	231, // 186: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	78,  // 187: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	232, // 188: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	187, // 189: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	229, // 190: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	233, // 191: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	80,  // 192: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	79,  // 193: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	226, // 194: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	221, // 195: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	234, // 196: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 197: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	219, // 198: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	219, // 199: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	190, // 200: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	190, // 201: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	81,  // 202: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	84,  // 203: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	235, // 204: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	190, // 205: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	219, // 206: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	190, // 207: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	88,  // 208: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	97,  // 209: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	219, // 210: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	236, // 211: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	237, // 212: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	238, // 213: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	239, // 214: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	89,  // 215: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	240, // 216: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	97,  // 217: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	96,  // 218: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	223, // 219: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	225, // 220: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	224, // 221: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	226, // 222: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	241, // 223: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	242, // 224: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	220, // 225: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 226: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 227: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	100, // 228: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	99,  // 229: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 230: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	60,  // 231: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	102, // 232: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	101, // 233: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	141, // 234: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 235: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	185, // 236: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	107, // 237: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	219, // 238: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	108, // 239: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	109, // 240: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	111, // 241: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	160, // 242: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	190, // 243: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	141, // 244: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	103, // 245: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	104, // 246: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	110, // 247: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	229, // 248: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	219, // 249: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	190, // 250: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	114, // 251: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	115, // 252: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	116, // 253: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	243, // 254: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	235, // 255: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	121, // 256: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 257: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	84,  // 258: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	119, // 259: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	120, // 260: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 261: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	123, // 262: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	122, // 263: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	244, // 264: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	121, // 265: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 266: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	119, // 267: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	120, // 268: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 269: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	245, // 270: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	246, // 271: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	245, // 272: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	142, // 273: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	245, // 274: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 275: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	245, // 276: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	142, // 277: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	245, // 278: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	245, // 279: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	142, // 280: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	245, // 281: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	159, // 282: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	149, // 283: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	160, // 284: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 285: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	150, // 286: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	160, // 287: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	121, // 288: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	99,  // 289: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 290: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 291: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	103, // 292: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	105, // 293: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	112, // 294: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	117, // 295: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	124, // 296: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	126, // 297: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	128, // 298: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	130, // 299: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	132, // 300: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	134, // 301: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	136, // 302: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	138, // 303: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	140, // 304: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	143, // 305: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	145, // 306: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	147, // 307: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	149, // 308: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	151, // 309: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	153, // 310: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	157, // 311: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	155, // 312: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	101, // 313: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 314: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 315: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	104, // 316: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	106, // 317: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	113, // 318: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	118, // 319: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	125, // 320: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	127, // 321: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	129, // 322: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	131, // 323: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	133, // 324: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	135, // 325: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	137, // 326: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	139, // 327: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	141, // 328: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	144, // 329: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	146, // 330: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	148, // 331: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	150, // 332: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	152, // 333: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	154, // 334: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	158, // 335: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	156, // 336: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	313, // [313:337] is the sub-list for method output_type
+	289, // [289:313] is the sub-list for method input_type
+	289, // [289:289] is the sub-list for extension type_name
+	289, // [289:289] is the sub-list for extension extendee
+	0,   // [0:289] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -15538,23 +15704,23 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Steps)(nil),
 		(*ReadResponse_Waits)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[74].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[95].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[75].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[96].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[97].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[98].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[99].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[100].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[100].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[101].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -15562,20 +15728,20 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[109].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[110].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 		(*ExportResponse_Files)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[132].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[133].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   155,
+			NumMessages:   156,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -337,11 +337,14 @@ export class Board {
     return this.#result(posted, deadline, options.signal);
   }
 
-  /** Waits until the item is done, and returns its result. It throws with the reason if the item is parked, cancelled or removed. */
-  async result<Result = unknown>(key: string, options: api.ResultOptions = {}): Promise<Result> {
+  /**
+   * Waits until the item is done, and returns its result. It throws with the reason if the item is parked, cancelled or removed.
+   * So it does if the result is outdated or invalidated, unless you pass `outdated`.
+   */
+  async result<Result = unknown>(key: string, options: api.ResultOptions & { outdated?: boolean } = {}): Promise<Result> {
     checkText(key, 'result("emails/1")');
     refuseUnknownOptions("result", options);
-    return this.#result({ key }, deadlineAfter(options.timeoutMs), options.signal);
+    return this.#result({ key, outdated: options.outdated || undefined }, deadlineAfter(options.timeoutMs), options.signal);
   }
 
   #result<Result>(posted: api.Answer, deadline: number, signal = this.#attempt()?.lease.job.signal): Promise<Result> {
@@ -393,10 +396,11 @@ export class Board {
   /**
    * Lists the items with their results, by key. If some are not done or still to come, it throws the code "wrong_state",
    * unless `partial` leaves them out. With `waitMs`, which may be Infinity, it first waits until no item can end by itself.
+   * An outdated or invalidated result counts as not done. With `outdated`, it is listed, and its `standing` says which.
    */
   results<Result = unknown, Input = unknown>(
     pattern: string,
-    options: Abortable & { waitMs?: number; partial?: boolean } = {},
+    options: Abortable & { waitMs?: number; partial?: boolean; outdated?: boolean } = {},
   ): AsyncGenerator<api.ItemResult<Result, Input>> {
     refuseUnknownOptions("results", options);
     const rows = readResults<api.ItemResult<Result, Input>>(this.#session, pattern, { ...options, headers: this.#origin() });

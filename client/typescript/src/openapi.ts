@@ -140,6 +140,7 @@ export type AwaitedItem = {
 export type AwaitedResult = {
   attachments?: Attachment[];
   done_at?: string;
+  incomplete?: boolean;
   input?: unknown;
   input_attachments?: Attachment[];
   input_gaps?: InputGaps;
@@ -148,10 +149,12 @@ export type AwaitedResult = {
   input_ref?: string;
   input_warnings?: string[];
   landing?: Landing;
+  moot?: boolean;
   repeated_step?: string;
   result?: unknown;
   result_mark?: MarkedRef;
   result_warnings?: string[];
+  standing?: string;
   sums?: Record<string, number>;
   warnings?: string[];
   work_ms?: number;
@@ -232,14 +235,18 @@ export type Claim = {
   has_attachments?: boolean;
   heartbeat_at?: string;
   held_back?: string;
+  held_up_by?: string;
   holder?: string;
+  incomplete?: boolean;
   item?: string;
+  lacks_input?: boolean;
   landing?: Landing;
   last_failure?: Previous;
   lease?: string;
   loop?: string;
   max_attempts?: number;
   missed_keepalives?: number;
+  moot?: boolean;
   needs?: string[];
   partial_omitted?: number;
   partial_refs?: string[];
@@ -256,6 +263,8 @@ export type Claim = {
   rule?: string;
   running?: Attempt;
   sleeping?: boolean;
+  standing?: string;
+  standing_reason?: string;
   time_limit_ms?: number;
   ttl_ms?: number;
   unmet_needs?: number;
@@ -603,6 +612,7 @@ export type InputGaps = {
   doubtful_source?: string;
   feeders?: number;
   gone?: number;
+  invalidated?: number;
   outdated_by?: string;
   parked?: number;
   perhaps_gone?: number;
@@ -639,6 +649,7 @@ export type ItemResult = {
   done_at: string;
   work_ms: number;
   attachments?: Attachment[];
+  incomplete?: boolean;
   input_attachments?: Attachment[];
   input_gaps?: InputGaps;
   input_gone?: boolean;
@@ -646,6 +657,7 @@ export type ItemResult = {
   input_ref?: string;
   input_warnings?: string[];
   landing?: Landing;
+  moot?: boolean;
   posted_pos?: number;
   repeated_step?: string;
   result_gone?: boolean;
@@ -653,6 +665,7 @@ export type ItemResult = {
   result_ref?: string;
   result_warnings?: string[];
   result_withheld?: boolean;
+  standing?: string;
   sums?: Record<string, number>;
 };
 
@@ -767,13 +780,17 @@ export type Lease = {
   has_attachments?: boolean;
   heartbeat_at?: string;
   held_back?: string;
+  held_up_by?: string;
   holder?: string;
+  incomplete?: boolean;
   item?: string;
+  lacks_input?: boolean;
   landing?: Landing;
   last_failure?: Previous;
   loop?: string;
   max_attempts?: number;
   missed_keepalives?: number;
+  moot?: boolean;
   needs?: string[];
   partial_omitted?: number;
   partial_refs?: string[];
@@ -790,6 +807,8 @@ export type Lease = {
   rule?: string;
   running?: Attempt;
   sleeping?: boolean;
+  standing?: string;
+  standing_reason?: string;
   time_limit_ms?: number;
   ttl_ms?: number;
   unmet_needs?: number;
@@ -1612,6 +1631,7 @@ export type UnfinishedItem = {
   posted_pos: number;
   attachments?: Attachment[];
   blocked_by?: string[];
+  incomplete?: boolean;
   input_attachments?: Attachment[];
   input_gaps?: InputGaps;
   input_gone?: boolean;
@@ -1619,10 +1639,12 @@ export type UnfinishedItem = {
   input_ref?: string;
   input_warnings?: string[];
   landing?: Landing;
+  moot?: boolean;
   reason?: string;
   repeated_step?: string;
   result_mark?: MarkedRef;
   result_warnings?: string[];
+  standing?: string;
   sums?: Record<string, number>;
 };
 
@@ -1664,6 +1686,15 @@ export type WhyRow = {
   command?: string;
   ends_in_ms?: number;
   route?: string;
+};
+
+export type Withdrawn = {
+  outdated: number;
+  invalidated: number;
+  moot_done: number;
+  moot_cancelled: number;
+  outdated_jobs: number;
+  remedy?: string;
 };
 
 export type Worker = {
@@ -2060,6 +2091,7 @@ export interface Answers {
     different: number;
     attachments?: Attachment[];
     done_at?: string;
+    incomplete?: boolean;
     input?: unknown;
     input_attachments?: Attachment[];
     input_gone?: boolean;
@@ -2067,15 +2099,28 @@ export interface Answers {
     input_ref?: string;
     keys?: string[];
     landing?: Landing;
+    moot?: boolean;
     repeated_step?: string;
     restored?: number;
     result?: unknown;
     result_mark?: MarkedRef;
     result_warnings?: string[];
+    standing?: string;
     sums?: Record<string, number>;
     warnings?: string[];
     work_ms?: number;
     worker?: string;
+  };
+  /** POST /v1/boards/{board}/items/accept */
+  acceptItems: {
+    outcome: string;
+    changed: number;
+    dependents?: number;
+    dry_run?: boolean;
+    forbidden?: number;
+    held?: number;
+    replayed?: boolean;
+    skipped?: number;
   };
   /** POST /v1/boards/{board}/items/answer */
   answerItem: Result;
@@ -2383,6 +2428,7 @@ export interface Answers {
     rules?: Rule[];
     stranded?: Stranded;
     sums?: Record<string, number>;
+    withdrawn?: Withdrawn;
   };
   /** GET /v1/boards/{board}/queues */
   listQueueRules: {
@@ -2420,6 +2466,7 @@ export interface Answers {
     removed_at_most?: number;
     removed_incomplete?: boolean;
     unfinished?: UnfinishedItem[];
+    withdrawn?: Withdrawn;
   };
   /** GET /v1/boards/{board}/results/{key} */
   getResult: {
@@ -2431,6 +2478,7 @@ export interface Answers {
     done_at: string;
     work_ms: number;
     attachments?: Attachment[];
+    incomplete?: boolean;
     input_attachments?: Attachment[];
     input_gaps?: InputGaps;
     input_gone?: boolean;
@@ -2438,6 +2486,7 @@ export interface Answers {
     input_ref?: string;
     input_warnings?: string[];
     landing?: Landing;
+    moot?: boolean;
     posted_pos?: number;
     repeated_step?: string;
     result_gone?: boolean;
@@ -2445,6 +2494,7 @@ export interface Answers {
     result_ref?: string;
     result_warnings?: string[];
     result_withheld?: boolean;
+    standing?: string;
     sums?: Record<string, number>;
     warnings?: string[];
   };

@@ -17,15 +17,20 @@ export async function countQueue(session: Session, pattern: string, postedBefore
   return { ...queue, left: ready + delayed + blocked + held - queue.stuck };
 }
 
-/** Counts the items. It throws unless all are done and no more are to come, because the caller would take a part for the whole. */
-function countAllDone(pattern: string, { counts, open, feeders }: Answer): number {
-  const statuses = ["ready", "held", "delayed", "blocked", "parked", "cancelled"].filter((status) => counts[status]);
-  const lacks = statuses.map((status) => `${counts[status]} ${status}`);
+/** Counts the results. It throws unless all items have one and no more are to come, because the caller would take a part for the whole. */
+function countAllDone(pattern: string, { counts, open, feeders, withdrawn }: Answer, withOutdated = false): number {
+  const { outdated = 0, invalidated = 0, moot_done = 0 } = (!withOutdated && withdrawn) || {};
+  // A trigger posted the moot items for results that were withdrawn. It posts others instead, so nothing is lacking.
+  const cancelled = (counts.cancelled ?? 0) - (withdrawn?.moot_cancelled ?? 0);
+  const { ready, held, delayed, blocked, parked } = counts;
+  const lacking = Object.entries({ ready, held, delayed, blocked, parked, cancelled, outdated, invalidated });
+  const lacks = lacking.filter(([, count]) => count).map(([status, count]) => `${count} ${status}`);
   if (open) lacks.push("the queue is open");
   // Feeders that were posted after a wait began are no reason, because a steady flow of work always has some.
   if (["awaited", "paused", "parked", "stuck"].some((kind) => feeders?.[kind])) lacks.push(feeders.note);
-  if (!lacks.length) return counts.done;
-  const hint = "pass waitMs to wait for those that can still run, or partial: true if the done ones are enough";
+  if (!lacks.length) return counts.done - moot_done;
+  const hint =
+    (!withOutdated && withdrawn?.remedy) || "pass waitMs to wait for those that can still run, or partial: true if the done ones are enough";
   throw failure("wrong_state", `not all items of ${pattern} are done: ${lacks.join(", ")}`, hint, { counts });
 }
 
@@ -48,15 +53,20 @@ async function awaitEnd(session: Session, pattern: string, waitMs: number, call:
   }
 }
 
-export async function* readResults<Row>(session: Session, pattern: string, options: Call & { partial?: boolean }): AsyncGenerator<Row> {
-  const { waitMs, partial, signal, headers } = options;
+interface Leniency {
+  partial?: boolean;
+  outdated?: boolean;
+}
+
+export async function* readResults<Row>(session: Session, pattern: string, options: Call & Leniency): AsyncGenerator<Row> {
+  const { waitMs, partial, outdated, signal, headers } = options;
   const count = () => countQueue(session, pattern, 0, { signal, headers });
   // The count comes before the rows. Otherwise it would miss an item that ends behind a page that has been read.
   const ended = waitMs ? await awaitEnd(session, pattern, waitMs, { signal, headers }) : undefined;
-  let unlisted = partial ? 0 : countAllDone(pattern, ended ?? (await count()));
+  let unlisted = partial ? 0 : countAllDone(pattern, ended ?? (await count()), outdated);
   let after: string | undefined;
   do {
-    const page = await session.send("GET", "results", { query: { pattern, after, limit: 1000 }, signal });
+    const page = await session.send("GET", "results", { query: { pattern, after, outdated: outdated || undefined, limit: 1000 }, signal });
     if (page.removed || page.removed_at_most || page.removed_incomplete) {
       session.warnSeldom(`removed ${pattern}`, `the results of ${pattern} lack items that a purge or keep_done has removed`);
     }
@@ -67,5 +77,5 @@ export async function* readResults<Row>(session: Session, pattern: string, optio
     unlisted -= page.results.length;
     after = page.next;
   } while (after);
-  if (unlisted > 0) countAllDone(pattern, await count()); // An item may have been retried before its page was read.
+  if (unlisted > 0) countAllDone(pattern, await count(), outdated); // An item may have been retried before its page was read.
 }

@@ -13,8 +13,11 @@ export function deadlineAfter(timeoutMs = Infinity): number {
   throw new RangeError("timeoutMs must be a number of milliseconds, 0 or more");
 }
 
-/** `rev` is the revision of the post, if it is known. With it, the board can tell the item from a later one under the same key. */
-export async function awaitResult<T>(session: Session, { key, rev }: Answer, deadline: number, call: Call): Promise<T> {
+/**
+ * `rev` is the revision of the post, if it is known. With it, the board can tell the item from a later one under the same key.
+ * `outdated` asks for the result even if it no longer stands.
+ */
+export async function awaitResult<T>(session: Session, { key, rev, outdated }: Answer, deadline: number, call: Call): Promise<T> {
   const toldOf = new Set(["running"]); // The reasons for waiting that need no further warning.
   const persists = () => now() < deadline;
   const pattern = key.replace(/\/[^/]*$/, "/*"); // The item's queue.
@@ -23,7 +26,7 @@ export async function awaitResult<T>(session: Session, { key, rev }: Answer, dea
   for (let longestMs = QUIET_MS; ; longestMs = POLL_MS) {
     const waitMs = Math.ceil(Math.max(Math.min(deadline - now(), longestMs), 0));
     try {
-      const row = await session.send("GET", `results/${key}`, { ...call, query: { wait_ms: waitMs, since }, waitMs, persists });
+      const row = await session.send("GET", `results/${key}`, { ...call, query: { wait_ms: waitMs, since, outdated }, waitMs, persists });
       for (const warning of row.warnings ?? []) session.warn(`${key}: ${warning}`);
       return row.result;
     } catch (error) {
@@ -44,6 +47,10 @@ function explained(error: unknown, key: string): unknown {
   const { field } = error.details;
   if (["timeout", "unavailable"].includes(error.code)) {
     return new RaftboardError({ ...error.details, key, hint: `the item stays, and \`await board.result("${key}")\` goes on waiting` });
+  }
+  if (field === "invalidated") return withHint(error, `to redo it: \`raftboard retry ${key} --status done\``);
+  if (field === "outdated") {
+    return withHint(error, `to redo it: \`raftboard retry ${key} --outdated\`; to use it as it is: \`raftboard accept ${key}\``);
   }
   if (!["parked", "cancelled"].includes(field)) return error;
   return withHint(

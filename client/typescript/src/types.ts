@@ -193,7 +193,7 @@ export interface ResultOptions {
 export interface Posted extends Pick<http.Answers["postItems"], "posted" | "existing" | "different"> {}
 
 type ResultMember = "key" | "input" | "result" | "attempts" | "worker" | "result_ref" | "attachments" | "sums";
-type ResultCaveat = "result_gone" | "result_withheld" | "input_warnings" | "repeated_step" | "result_warnings";
+type ResultCaveat = "result_gone" | "result_withheld" | "standing" | "incomplete" | "input_warnings" | "repeated_step" | "result_warnings";
 
 export interface ItemResult<Result, Input> extends Pick<http.ItemResult, ResultMember | ResultCaveat> {
   input: Input;

@@ -51,6 +51,7 @@ func gapsObject(gaps *boardpb.InputGaps) (o Object) {
 	o.AddSet("gone", gaps.GetGone())
 	o.AddSet("perhaps_gone", gaps.GetPerhapsGone())
 	o.AddSet("parked", gaps.GetParked())
+	o.AddSet("invalidated", gaps.GetInvalidated())
 	o.AddSet("feeders", gaps.GetFeeders())
 	o.AddSet("outdated_by", gaps.GetOutdatedBy())
 	o.AddSet("doubtful_source", gaps.GetDoubtfulSource())

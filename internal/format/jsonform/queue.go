@@ -3,10 +3,10 @@ package jsonform
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
@@ -24,20 +24,16 @@ func Loop(id string, ttlMs int64) Object {
 	return Obj("outcome", "ok", "loop", id, "loop_ttl_ms", ttlMs)
 }
 
-// Unfinished counts the items that are not done, and lists them by status.
-func Unfinished(c *boardpb.NamespaceCounts) (total uint64, statuses string) {
-	var parts []string
-	for _, status := range []struct {
-		name string
-		n    uint64
-	}{{"ready", c.GetReady()}, {"held", c.GetHeld()}, {"delayed", c.GetDelayed()}, {"blocked", c.GetBlocked()}, {"parked", c.GetParked()},
-		{"cancelled", c.GetCancelled()}} {
-		total += status.n
-		if status.n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", status.n, status.name))
-		}
+// Withdrawn returns the JSON member that counts the items of a queue whose results or saved work no longer stand. It is absent if
+// there are none.
+func Withdrawn(q *wirepb.QueueAnswer) (o Object) {
+	if w := q.GetWithdrawn(); w != nil {
+		counts := Obj("outdated", w.Outdated, "invalidated", w.Invalidated, "moot_done", w.MootDone, "moot_cancelled", w.MootCancelled,
+			"outdated_jobs", w.OutdatedJobs)
+		counts.AddSet("remedy", hint.Shell(w.Remedy))
+		o.Add("withdrawn", counts)
 	}
-	return total, strings.Join(parts, ", ")
+	return o
 }
 
 // StillToPost returns the JSON members that say what triggers will add to a queue. "owed" counts the items that wait for room on the
@@ -57,6 +53,9 @@ func StillToPost(q *wirepb.QueueAnswer) (o Object) {
 func ItemResult(item *wirepb.ItemResult) Object {
 	o := Obj("key", item.Key, "input", Raw(item.Input), "result", Raw(item.Result), "worker", item.Worker,
 		"attempts", item.Attempts, "done_at", Time(item.DoneWallMs), "work_ms", item.WorkMs)
+	o.AddSet("standing", item.Standing)
+	o.AddSet("moot", item.Moot)
+	o.AddSet("incomplete", item.Status == boardpb.ItemStatus_ITEM_STATUS_DONE && marktext.IsIncomplete(item, item.Gaps))
 	o.AddSet("result_ref", item.ResultRef)
 	addAttachments(&o, "attachments", item.Attachments)
 	addAttachments(&o, "input_attachments", item.InputAttachments)
@@ -67,7 +66,7 @@ func ItemResult(item *wirepb.ItemResult) Object {
 		addInputNotes(&o, &boardpb.InputNotes{Gaps: item.Gaps})
 	}
 	o.AddSet("repeated_step", item.RepeatedStep)
-	o.AddSet("result_warnings", marktext.ResultWarnings(item))
+	o.AddSet("result_warnings", append(marktext.StandingWarning(item), marktext.ResultWarnings(item)...))
 	o.AddSet("input_gone", item.InputGone)
 	o.AddSet("result_gone", item.ResultGone)
 	o.AddSet("result_withheld", item.ResultWithheld)
@@ -82,7 +81,7 @@ func ItemWithStatus(item *wirepb.ItemResult) Object {
 	if item.Status != boardpb.ItemStatus_ITEM_STATUS_DONE {
 		o = slices.DeleteFunc(o, func(f Field) bool { return f.Name == "done_at" || f.Name == "work_ms" })
 	}
-	o.Add("status", item.Status.Word())
+	o.Add("status", item.StatusWord())
 	o.AddSet("reason", item.Reason)
 	o.AddSet("blocked_by", item.BlockedBy)
 	o.Add("posted_pos", item.PostedPos)

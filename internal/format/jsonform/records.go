@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
@@ -68,6 +69,14 @@ func Lease(row *wirepb.LeaseRow) Object {
 		o.Add("rounds", Obj("count", r.Count, "reviewer", r.Reviewer, "since", Time(r.SinceWallMs)))
 	}
 	o.Add("status", l.Status().Word())
+	if standing := marktext.Standing(l); standing != "" {
+		o.Add("standing", standing)
+		o.Add("standing_reason", marktext.Cause(l))
+	}
+	o.AddSet("moot", marktext.IsMoot(l))
+	o.AddSet("incomplete", l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && marktext.IsIncomplete(l, l.GetLineage().GetGaps()))
+	o.AddSet("held_up_by", l.GetLineage().GetHeldUpBy())
+	o.AddSet("lacks_input", l.GetLineage().GetLacksInput())
 	o.AddSet("free_in_ms", row.GetFreeInMs())
 	o.AddSet("retries", retries(l.GetRetries()))
 	if l != nil && l.Priority != nil {

@@ -94,6 +94,7 @@ func QueueSteering(q *wirepb.QueueAnswer) (o Object) {
 	o.AddSet("open", q.GetOpen())
 	o.AddSet("for_others", q.GetForOthers())
 	o = append(o, Stranded(q)...)
+	o = append(o, Withdrawn(q)...)
 	o.AddSet("rules", Each(q.GetRules(), Rule))
 	return append(o, StillToPost(q)...)
 }

@@ -52,7 +52,7 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 		warnings = append(warnings, "the job keeps "+KeptWork(last)+"; if they depend on that wait, retry the item and forget its steps")
 	}
 	if wait := notes.GetDoubtfulWait(); wait != "" {
-		warnings = append(warnings, fmt.Sprintf("the wait %q has a result that may be wrong; the results of its items say which, and why", wait))
+		warnings = append(warnings, fmt.Sprintf("the wait %q has a result that is incomplete or may be wrong; the results of its items say which, and why", wait))
 	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))
@@ -65,12 +65,13 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 
 // Outdated says that an item's input comes from a source whose result no longer stands.
 func Outdated(source string) string {
-	return "the input is outdated: a result of " + source + " was sent back, or was made from one that was"
+	return "the input is outdated: a result of " + source + " no longer stands"
 }
 
-// Doubtful says that an item's input includes a result with a warning. The source is a key or a pattern.
+// Doubtful says that an item's input includes a result that is incomplete, or whose job repeated a step's name. The source is a key
+// or a pattern.
 func Doubtful(source string) string {
-	return "the input may be wrong or incomplete, because a result of " + source + " had a warning"
+	return "an input from " + source + " is incomplete or may be wrong"
 }
 
 // Missing has one sentence for each kind of item that is missing from an input. The gaps may be nil.
@@ -85,6 +86,7 @@ func Missing(gaps *boardpb.InputGaps) (sentences []string) {
 	say(gaps.GetGone(), "1 input is gone, because its item or result was removed", "%d inputs are gone, because their items or results were removed")
 	say(gaps.GetPerhapsGone(), "1 input may have been removed before the job could read it", "up to %d inputs may have been removed before the job could read them")
 	say(gaps.GetParked(), "1 input is missing, because its item is parked", "%d inputs are missing, because their items are parked")
+	say(gaps.GetInvalidated(), "1 input is left out, because its result was invalidated", "%d inputs are left out, because their results were invalidated")
 	say(gaps.GetFeeders(), "a trigger may add to the input later, because 1 item that feeds it is unfinished",
 		"triggers may add to the input later, because %d items that feed them are unfinished")
 	return sentences
@@ -112,8 +114,8 @@ func ResultWarnings(item DoneItem) (warnings []string) {
 		warnings = append(warnings, "the result may be incomplete, because its job kept "+KeptWork(last)+"; if they depend on that wait, retry the item with the status done")
 	}
 	if wait := item.GetDoubtfulWait(); wait != "" {
-		warnings = append(warnings, fmt.Sprintf("the result may be wrong, because the wait %q gave its job a result that had a warning; "+
-			"look at the results of those items, and if that warning applies, retry the item with the status done", wait))
+		warnings = append(warnings, fmt.Sprintf("the result is incomplete: the wait %q gave its job a result that is incomplete or may be wrong; "+
+			"the results of its items say which, and why", wait))
 	}
 	return warnings
 }

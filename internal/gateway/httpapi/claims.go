@@ -110,7 +110,7 @@ func listClaims(q *request, in *struct {
 	itemPage
 	Pattern     string   `query:"pattern" doc:"The default is every leased namespace."`
 	States      []string `query:"state" enum:"held free parked cancelled done" doc:"The default is held."`
-	Status      []string `query:"status" enum:"ready delayed blocked cancelled" doc:"Only items with this status."`
+	Status      []string `query:"status" enum:"ready delayed blocked cancelled outdated" doc:"Only items with this status. outdated stands alone, and lists the items that wait to be redone or accepted."`
 	Holder      string   `query:"holder" doc:"Only what this principal holds or has completed."`
 	MinAttempts uint32   `query:"min_attempts" doc:"Only items that were granted at least this often."`
 	Reclaimable bool     `query:"reclaimable" doc:"Only leases that ran out, the oldest first."`
@@ -118,6 +118,15 @@ func listClaims(q *request, in *struct {
 }) (jsonform.Object, error) {
 	query := &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: in.Holder, Reclaimable: in.Reclaimable, ExpiringWithinMs: in.Expiring,
 		Limit: in.Limit, After: in.After}
+	if slices.Contains(in.Status, "outdated") {
+		if len(in.Status) > 1 {
+			return nil, badRequest("status", "send a request for each", "outdated cannot be combined with another status")
+		}
+		query.Outdated, in.Status = true, nil
+		if len(in.States) == 0 {
+			in.States = []string{"free", "parked", "done"}
+		}
+	}
 	// The board selects by state. The statuses ready, delayed and blocked all have the state free, and are filtered below.
 	if len(in.Status) > 0 && len(in.States) == 0 && !in.Reclaimable {
 		for _, status := range in.Status {

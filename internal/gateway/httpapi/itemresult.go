@@ -53,7 +53,7 @@ func postAndAwait(q *request, in *struct {
 	// Posts that kept their bodies while they wait would leave the node no room for the results that they wait for.
 	in.itemsToPost, q.body = itemsToPost{}, []byte{}
 	_ = q.r.Body.Close() // it is in memory
-	answer, err := q.awaitResult(key, rev, in.WaitMs)
+	answer, err := q.awaitResult(key, resultwait.Options{Since: rev}, in.WaitMs)
 	if err != nil {
 		return nil, err
 	}
@@ -66,20 +66,22 @@ func postAndAwait(q *request, in *struct {
 }
 
 func getResult(q *request, in *struct {
-	Key    string  `path:"key" doc:"The item."`
-	WaitMs *millis `query:"wait_ms" doc:"How long to wait for the result. The default is 30,000, and the limit 600,000."`
-	Since  uint64  `query:"since" doc:"The rev of the post, or of the last timeout. With it, a later item under the same key is not taken for yours."`
+	Key      string  `path:"key" doc:"The item."`
+	WaitMs   *millis `query:"wait_ms" doc:"How long to wait for the result. The default is 30,000, and the limit 600,000."`
+	Since    uint64  `query:"since" doc:"The rev of the post, or of the last timeout. With it, a later item under the same key is not taken for yours."`
+	Outdated bool    `query:"outdated" doc:"Give the result even if it is outdated or invalidated, with its standing."`
 }) (jsonform.Object, error) {
-	return q.awaitResult(in.Key, in.Since, in.WaitMs)
+	return q.awaitResult(in.Key, resultwait.Options{Since: in.Since, Outdated: in.Outdated}, in.WaitMs)
 }
 
-func (q *request) awaitResult(key string, since uint64, ms *millis) (jsonform.Object, error) {
+func (q *request) awaitResult(key string, opts resultwait.Options, ms *millis) (jsonform.Object, error) {
 	limit, err := waitTime(ms, defaultResultWait)
 	if err != nil {
 		return nil, err
 	}
-	inJob := q.r.Header.Get(headerJob) != "" || q.r.URL.Query().Has("lease")
-	item, err := resultwait.For(q.r.Context(), q.board, key, resultwait.Options{Since: since, Limit: &limit, InJob: inJob, FailInOutage: true})
+	opts.Limit, opts.FailInOutage = &limit, true
+	opts.InJob = q.r.Header.Get(headerJob) != "" || q.r.URL.Query().Has("lease")
+	item, err := resultwait.For(q.r.Context(), q.board, key, opts)
 	if err != nil {
 		return nil, withWayToResume(resultOf(err), key)
 	}

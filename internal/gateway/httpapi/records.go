@@ -32,11 +32,12 @@ func recordShapes() shapes {
 		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool",
 		"MarkedRef":    "ref ...Mark",
 		"InputNotes":   "input_warnings?:[string] input_marks?:[MarkedRef] more_input_marks?:int input_gaps?:InputGaps deleted_cause?",
-		"InputGaps":    "gone?:int perhaps_gone?:int parked?:int feeders?:int outdated_by? doubtful_source?",
+		"InputGaps":    "gone?:int perhaps_gone?:int parked?:int invalidated?:int feeders?:int outdated_by? doubtful_source?",
 		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
 			ttl_ms?:int acquired_at?:time attempts:int max_attempts?:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
 			last_failure?:Previous rounds?:Rounds
+			standing? standing_reason? moot?:bool incomplete?:bool held_up_by? lacks_input?:bool
 			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int
 			heartbeat_at?:time for? after?:[string] blocked_by?:[string] held_back? rule? retried?:Retried time_limit_ms?:int poster?
 			path? item? running?:Attempt landing?:Landing has_attachments?:bool retries?:Retries wait? sleeping?:bool question?:bool`,

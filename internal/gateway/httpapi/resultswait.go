@@ -7,13 +7,13 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/triggertext"
+	wirepb "raftboard/transport/pb"
 )
 
-// awaitResults waits until nothing more can happen to the items of a pattern, and returns the JSON members that say how they have
-// ended. If ms is nil, the caller does not want to wait, and there are no members.
-func (q *request) awaitResults(pattern string, ms *millis) (jsonform.Object, error) {
+// awaitResults waits until nothing more can happen to the items of a pattern, and returns their counts.
+// If ms is nil, the caller does not want to wait, and it returns nil.
+func (q *request) awaitResults(pattern string, ms *millis) (*wirepb.QueueAnswer, error) {
 	wait, err := waitTime(ms, 0)
 	if err != nil || ms == nil {
 		return nil, err
@@ -25,7 +25,7 @@ func (q *request) awaitResults(pattern string, ms *millis) (jsonform.Object, err
 	if err != nil && ctx.Err() != nil {
 		queue, _, err = q.board.QueueWithFeeders(q.ctx, pattern, queue.GetFeeders().GetPostedBefore(), client.ReadOptions{})
 	}
-	unfinished, statuses := jsonform.Unfinished(queue.GetCounts())
+	unfinished, statuses := queue.Lacking()
 	switch {
 	case err != nil:
 		return nil, err
@@ -53,5 +53,5 @@ func (q *request) awaitResults(pattern string, ms *millis) (jsonform.Object, err
 			Message: attempttext.Join("no item on the board matches "+pattern, triggertext.Feeders(queue)),
 			Hint:    "check the pattern; without wait_ms, the answer counts the items that were removed"})
 	}
-	return completeness(queue), nil
+	return queue, nil
 }

@@ -13,6 +13,7 @@ import (
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/budgettext"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/model/fence"
@@ -25,7 +26,7 @@ func claimsTool() Tool {
 		"who else is here, and locked paths. With wait, it waits until the items have ended, and shows their results; with status held, until one is claimed.",
 		0, []param{
 			{"pattern", aString, ""},
-			{"status", oneOf("held", "ready", "blocked", "delayed", "parked", "done", "cancelled"), ""},
+			{"status", oneOf("held", "ready", "blocked", "delayed", "parked", "done", "cancelled", "outdated"), ""},
 			{"after", aString, ""},
 			{"keys", aList, "instead of a pattern"},
 			{"wait", aWait, ""},
@@ -117,11 +118,23 @@ func limitedToKeys(err error) bool {
 	return e.Result.Field == "scope" && !nextstep.RefusesBoard(e.Result)
 }
 
+// What a model can do about results that no longer stand.
+const (
+	outdatedAdvice    = "call bb_steer with retry and status outdated to redo the work, or with accept to use it as it is"
+	invalidatedAdvice = "call bb_steer with retry and the key to redo the work"
+)
+
 func describeCounts(queue *wirepb.QueueAnswer) string {
 	n := queue.GetCounts()
 	text := fmt.Sprintf("%d ready, %d held, %d blocked, %d delayed, %d parked, %d done", n.GetReady(), n.GetHeld(), n.GetBlocked(), n.GetDelayed(), n.GetParked(), n.GetDone())
 	if n.GetCancelled() > 0 {
 		text += fmt.Sprintf(", %d cancelled", n.GetCancelled())
+	}
+	if w := queue.GetWithdrawn(); w.GetOutdated()+w.GetOutdatedJobs() > 0 {
+		text += fmt.Sprintf("; %d outdated: %s", w.Outdated+w.OutdatedJobs, outdatedAdvice)
+	}
+	if n := queue.GetWithdrawn().GetInvalidated(); n > 0 {
+		text += fmt.Sprintf("; %d invalidated: %s", n, invalidatedAdvice)
 	}
 	if queue.GetForOthers() > 0 {
 		text += fmt.Sprintf("; %d assigned to others", queue.GetForOthers())
@@ -173,17 +186,20 @@ const statusBytes, leaseLineBytes = 10_000, 70
 // itemsOf reads one page of the items of a status. The board filters by state, and a state may have several statuses.
 func itemsOf(ctx context.Context, b *client.Board, in claimsInput, holder string) (rows []*wirepb.LeaseRow, more bool, err error) {
 	// A status that is not also the name of a state belongs to the state free, except for cancelled.
-	state := cmp.Or(boardpb.LeaseState(boardpb.LeaseState_value["LEASE_STATE_"+strings.ToUpper(in.Status)]), boardpb.LeaseState_LEASE_STATE_FREE)
+	states := []boardpb.LeaseState{cmp.Or(boardpb.LeaseState(boardpb.LeaseState_value["LEASE_STATE_"+strings.ToUpper(in.Status)]), boardpb.LeaseState_LEASE_STATE_FREE)}
+	outdated := in.Status == marktext.WordOutdated
 	if in.Status == "cancelled" {
-		state = boardpb.LeaseState_LEASE_STATE_PARKED
+		states[0] = boardpb.LeaseState_LEASE_STATE_PARKED
+	} else if outdated {
+		states = append(states, boardpb.LeaseState_LEASE_STATE_PARKED, boardpb.LeaseState_LEASE_STATE_DONE)
 	}
 	room := statusBytes
 	// The first read asks for just enough rows. If too many of them have another status, the later reads ask for far more.
 	for after, limit := in.After, uint32(pageRows+1); ; limit = 1000 {
-		page, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: holder, States: []boardpb.LeaseState{state},
+		page, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: holder, States: states, Outdated: outdated,
 			After: after, Limit: limit}, client.ReadOptions{})
 		for _, row := range page.GetLeases() {
-			if word(row.Status, "ITEM_STATUS_") != in.Status {
+			if !outdated && word(row.Status, "ITEM_STATUS_") != in.Status {
 				continue
 			}
 			room -= len(fence.Lines(describeItem(row, false)))
@@ -254,7 +270,7 @@ func blockedBy(keys []string) string {
 // no countdown.
 func describeItem(row *wirepb.LeaseRow, renewed bool) string {
 	l := row.Lease
-	line := "- " + l.Key + " " + word(row.Status, "ITEM_STATUS_")
+	line := "- " + l.Key + " " + cmp.Or(marktext.Standing(l), word(row.Status, "ITEM_STATUS_"))
 	switch row.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		lasts := span(max(row.ExpiresInMs, row.FreeInMs)) + " left unless it is renewed"
@@ -271,6 +287,11 @@ func describeItem(row *wirepb.LeaseRow, renewed bool) string {
 		line += " for " + span(row.FreeInMs)
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		line += blockedBy(row.BlockedBy)
+	}
+	if marktext.Standing(l) != "" {
+		line += "; " + marktext.Cause(l)
+	} else if source := l.Lineage.GetHeldUpBy(); source != "" {
+		line += ", because a result of " + source + " is outdated"
 	}
 	if l.Wait != "" {
 		line += ", its job " + attempttext.Suspended(l)

@@ -248,7 +248,8 @@ func (r endingsReader) addLater(ctx context.Context, page *endings) error {
 		item, status := found[e.Key], endingStatuses[e.Kind]
 		sameAttempt := item.GetStatus() == status && item.Generation == e.Generation
 		completedAgain := sameAttempt && e.Kind == boardpb.Kind_KIND_COMPLETE && item.DoneWallMs != e.WallMs
-		if !sameAttempt || completedAgain {
+		isWithheld := item.GetStanding() != "" && item.DoneWallMs == e.WallMs // the row has no result, and says why
+		if !isWithheld && (!sameAttempt || completedAgain) {
 			item = &wirepb.ItemResult{Key: e.Key, Status: status, Worker: cmp.Or(e.Holder, e.Author), ResultGone: true,
 				Reason: "It has been retried or removed since."}
 		}

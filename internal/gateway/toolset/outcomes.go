@@ -250,7 +250,7 @@ func patternOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summ
 }
 
 func (in claimsInput) leavesOut(item *wirepb.ItemResult) bool {
-	return item.Key <= in.After || in.Status != "" && item.Status.Word() != in.Status
+	return item.Key <= in.After || in.Status != "" && item.StatusWord() != in.Status
 }
 
 func keyOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary string, items []*wirepb.ItemResult, err error) {
@@ -263,12 +263,12 @@ func keyOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary 
 			unknown = append(unknown, fence.Line(preview(key)))
 			continue
 		}
-		counts[item.Status.Word()]++
+		counts[item.StatusWord()]++
 		if !in.leavesOut(item) {
 			items = append(items, item)
 		}
 	}
-	for _, status := range []string{"ready", "held", "blocked", "delayed", "parked", "done", "cancelled"} {
+	for _, status := range []string{"ready", "held", "blocked", "delayed", "parked", "done", "cancelled", marktext.WordOutdated, marktext.WordInvalidated} {
 		if counts[status] > 0 {
 			parts = append(parts, fmt.Sprint(counts[status], " ", status))
 		}
@@ -306,7 +306,16 @@ func describeOutcomes(items []*wirepb.ItemResult, running map[string]*wirepb.Att
 }
 
 func describeOutcome(item *wirepb.ItemResult, room int) string {
-	line := "- " + item.Key + " " + item.Status.Word()
+	line := "- " + item.Key + " " + item.StatusWord()
+	switch {
+	case item.Standing == "":
+	case item.Moot:
+		return line + ": " + item.Reason
+	case item.Standing == marktext.WordInvalidated:
+		return line + ": " + item.Reason + "; " + invalidatedAdvice
+	default:
+		return line + ": " + item.Reason + "; " + outdatedAdvice + "; bb_read shows the old result"
+	}
 	text := item.Reason // shown below the line; a result takes its place
 	switch item.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_DONE:
@@ -327,8 +336,7 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	if mark := cmp.Or(item.ResultMark, item.InputMark); mark != nil {
 		line += " [" + marktext.Sentence(mark) + "]"
 	}
-	ofInput := marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps})
-	for _, warning := range append(ofInput, marktext.ResultWarnings(item)...) {
+	for _, warning := range marktext.RowWarnings(item) {
 		line += " [" + warning + "]"
 	}
 	line += fileLines(item.InputRef, item.InputAttachments, room/2) + fileLines(item.ResultRef, item.Attachments, room)

@@ -16,13 +16,15 @@ import (
 func steerTool() Tool {
 	tool := define("bb_steer", Replaces, "Change posted items, or invalidate findings. cancel withdraws items, even from a holder. retry sends done, parked or cancelled ones "+
 		"back to be redone, with your note. edit replaces the given fields, as in bb_post, of items that nobody holds. "+
+		"accept keeps outdated results as they are. "+
 		"For a pattern, open keeps workers waiting for more items until finish, and pause stops new claims until resume. "+aboutInvalidate,
 		2, []param{
-			{"action", oneOf("cancel", "retry", "edit", "open", "finish", "pause", "resume", "invalidate"), ""},
+			{"action", oneOf("cancel", "retry", "edit", "accept", "open", "finish", "pause", "resume", "invalidate"), ""},
 			{"keys", aList, "or one pattern, such as claims/*"},
 			{"note", aString, "why, with cancel, retry or invalidate"},
 			{"dependents", aFlag, "also cancel or redo the items that need them"},
 			{"status", aString, "only items of this status"},
+			{"from_step", aString, "with retry: a job forgets this step and later ones"},
 			{"text", aString, ""},
 			{"needs", aList, ""},
 			{"after", aList, ""},
@@ -36,6 +38,7 @@ func steerTool() Tool {
 type steerInput struct {
 	Action, Note, Status, Text string
 	Keys                       []string
+	FromStep                   string `json:"from_step"`
 	Dependents                 *bool
 	Needs, After               *[]string
 	Priority                   *float64
@@ -54,7 +57,9 @@ func (in steerInput) check() error {
 		return badInput("text, needs, after, priority and for go only with the action edit; %s takes its reason in note", in.Action)
 	case in.withDependents() && in.Action != "cancel" && in.Action != "retry":
 		return badInput("dependents goes only with the action cancel or retry")
-	case in.Status != "" && in.ofQueue():
+	case in.FromStep != "" && in.Action != "retry":
+		return badInput("from_step goes only with the action retry")
+	case in.Status != "" && (in.ofQueue() || in.Action == "accept"):
 		return badInput("the action %s takes no status", in.Action)
 	}
 	return nil
@@ -75,8 +80,10 @@ func (in steerInput) withDependents() bool { return in.Dependents != nil && *in.
 
 // ofQueue reports whether the action is about a whole queue, as pause is, rather than about items.
 func (in steerInput) ofQueue() bool {
-	return !slices.Contains([]string{"cancel", "retry", "edit"}, in.Action)
+	return !slices.Contains([]string{"cancel", "retry", "edit", "accept"}, in.Action)
 }
+
+func (in steerInput) redoesOutdated() bool { return in.Action == "retry" && in.Status == "outdated" }
 
 func isPattern(key string) bool { return strings.Contains(key, "*") }
 
@@ -87,6 +94,9 @@ func (in steerInput) selection() (client.Selection, error) {
 	if len(in.Keys) == 1 {
 		s = client.Selection{Pattern: in.Keys[0]}
 	}
+	if in.redoesOutdated() {
+		return s, nil
+	}
 	statuses := in.Status
 	if in.Action == "retry" && !isPattern(in.Keys[0]) {
 		statuses = cmp.Or(statuses, "parked cancelled done delayed")
@@ -94,7 +104,7 @@ func (in steerInput) selection() (client.Selection, error) {
 	for name := range strings.FieldsSeq(strings.ReplaceAll(statuses, ",", " ")) {
 		status := boardpb.ItemStatus(boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(name)])
 		if status == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED {
-			return s, badInput("status is one of ready, held, blocked, delayed, parked, done and cancelled")
+			return s, badInput("status is one of ready, held, blocked, delayed, parked, done and cancelled, or for retry only outdated")
 		}
 		s.Statuses = append(s.Statuses, status)
 	}
@@ -122,8 +132,12 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 		n, err = a.board().Cancel(keyed, items, client.CancelOptions{Reason: in.Note, Dependents: in.withDependents()})
 		did = "cancelled " + counted(n.Changed, "item")
 	case "retry":
-		n, err = a.board().Retry(keyed, items, client.RetryOptions{Note: in.Note, Dependents: in.withDependents()})
+		n, err = a.board().Retry(keyed, items, client.RetryOptions{Note: in.Note, Dependents: in.withDependents(),
+			Outdated: in.redoesOutdated(), FromStep: in.FromStep})
 		did = "sent " + counted(n.Changed, "item") + " back to the queue"
+	case "accept":
+		n, err = a.board().Accept(keyed, items, in.Note)
+		did = "accepted " + counted(n.Changed, "item")
 	case "edit":
 		changes, fields, bad := in.changes()
 		if bad != nil {
@@ -199,12 +213,9 @@ func unless[T any](blank bool, value *T) *T {
 
 // describeSteering says what a cancel, a retry or an edit did besides changing the selected items, and what it left undone.
 func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.Steered) (out lines) {
-	if keys := n.OutdatedKeys(); n.Outdated > 0 && in.withDependents() {
-		out.add("The old result stays in the jobs that have waited for it: %s. If that matters, cancel them with bb_steer, and post them anew.",
-			someOf(keys, len(keys), n.Outdated-uint64(len(keys))))
-	} else if n.Outdated > 0 {
-		out.add("The old result stays in %s: %s. To redo those too, or withdraw those that a trigger posted, call bb_steer again with dependents true and status parked.",
-			counted(n.Outdated, "dependent"), someOf(keys, len(keys), n.Outdated-uint64(len(keys))))
+	if keys := n.OutdatedKeys(); n.Outdated > 0 {
+		out.add("That leaves %s outdated: %s. With their keys, %s.",
+			counted(n.Outdated, "dependent"), someOf(keys, len(keys), n.Outdated-uint64(len(keys))), outdatedAdvice)
 	}
 	if n.Dependents > 0 && in.Action == "retry" {
 		out.add("It also sent back %s.", counted(n.Dependents, "dependent"))

@@ -13,13 +13,13 @@ import (
 
 const noReason = "no reason was given"
 
-// hasEnded tells whether the wait is over, because the item is done, parked or cancelled, or does not exist.
+// hasEnded tells whether the wait is over, because the item is done, parked, cancelled or outdated, or does not exist.
 func hasEnded(item *wirepb.ItemResult) bool {
 	switch item.GetStatus() {
 	case boardpb.ItemStatus_ITEM_STATUS_DONE, boardpb.ItemStatus_ITEM_STATUS_PARKED, boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		return true
 	}
-	return item == nil
+	return item == nil || item.Standing != ""
 }
 
 func (w *waiter) refusal(code boardpb.Code, field, message string, advice *boardpb.Wording) *client.Error {
@@ -32,6 +32,13 @@ func (w *waiter) failureOf(item *wirepb.ItemResult) error {
 	case item == nil:
 		return w.refusal(boardpb.Code_CODE_NOT_FOUND, "key", "there is no item "+w.key+"; it was never posted, or has been removed",
 			hint.New("{claims} shows the queue"))
+	case item.Status != boardpb.ItemStatus_ITEM_STATUS_DONE && item.Standing != "":
+		failure := w.refusal(boardpb.Code_CODE_WRONG_STATE, item.Standing, fmt.Sprintf("%s is %s: %s", w.key, item.Standing, item.Reason), item.Remedy)
+		failure.Result.Reason = item.Reason
+		if item.Moot { // neither a retry nor accepting it helps
+			failure.Result.Field = "moot"
+		}
+		return failure
 	case item.Status != boardpb.ItemStatus_ITEM_STATUS_DONE:
 		return w.setAside(item.Status, item.Reason)
 	case item.ResultWithheld:
@@ -81,12 +88,12 @@ func (w *waiter) afterRemoval() (*wirepb.ItemResult, error) {
 
 // Warnings has a sentence for each reason to doubt a result.
 func Warnings(item *wirepb.ItemResult) (warnings []string) {
-	notes := &boardpb.InputNotes{Gaps: item.Gaps}
+	notes := &boardpb.InputNotes{}
 	if item.ResultMark != nil { // it usually repeats the mark of the input
 		warnings = append(warnings, "the result "+marktext.Sentence(item.ResultMark))
 	} else if item.InputMark != nil {
 		notes.Marks = append(notes.Marks, item.InputMark)
 	}
 	warnings = append(warnings, marktext.InputWarnings(notes)...)
-	return append(warnings, marktext.ResultWarnings(item)...)
+	return append(warnings, marktext.RowWarnings(item)...)
 }

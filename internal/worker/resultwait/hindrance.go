@@ -11,6 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
+	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -108,9 +109,13 @@ func (w *waiter) whyBlocked(ctx context.Context, item *wirepb.ItemResult) *board
 	reason := "it waits in vain for an item that your token does not reach"
 	if len(queue.Parked) > 0 {
 		cause := queue.Parked[0]
-		if cause.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
+		switch {
+		case marktext.Standing(cause) != "":
+			reason = fmt.Sprintf("%s is %s: %s", cause.Key, marktext.Standing(cause), marktext.Cause(cause))
+			advice = marktext.Remedy(cause)
+		case cause.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 			reason = cause.Key + " comes after a pattern that no item has matched"
-		} else {
+		default:
 			reason = fmt.Sprintf("its prerequisite %s is %s: %s", cause.Key, cause.Status().Word(), cmp.Or(cause.Reason, noReason))
 			advice = howToRetry(cause.Key, cause.Status())
 		}

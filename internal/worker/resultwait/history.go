@@ -73,7 +73,7 @@ func (h *history) explains(item *wirepb.ItemResult, rev uint64) bool {
 	// The item is also the caller's if it has the same place in the order of posting as at the first read, or if the events show
 	// its completion.
 	isAtSamePlace := h.through >= h.firstRev && h.firstPos > 0 && h.firstPos == item.GetPostedPos()
-	isCompletion := h.ended != nil && item.GetStatus() == boardpb.ItemStatus_ITEM_STATUS_DONE && h.ended.Generation == item.Generation
+	isCompletion := h.ended != nil && item.GetDoneWallMs() > 0 && h.ended.Generation == item.Generation
 	return isAtSamePlace || isCompletion
 }
 

@@ -23,6 +23,7 @@ type Options struct {
 	Since        uint64         // a revision at which the caller's item was under the key; 0 means the key's present item
 	Limit        *time.Duration // ends the wait with the outcome timeout, whose Rev is the Since of the next wait
 	InJob        bool           // the caller is a job, so its wait keeps a worker's slot from running other jobs
+	Outdated     bool           // an outdated or invalidated result is returned, and is no error
 	FailInOutage bool           // the caller would rather ask another node
 
 	// Waiting is called once for each kind of reason why the item does not start, after a few seconds. The result's Field names the kind.
@@ -113,7 +114,7 @@ func (w *waiter) outlasts(err error) bool {
 // look reads the item, which is nil if the key has none. The caller's item may have been removed, and another posted under its key.
 // So if the item has ended or this is the last look, look also brings w.history up to date, which shows such a removal.
 func (w *waiter) look(ctx context.Context, isLast bool) (item *wirepb.ItemResult, err error) {
-	query := &wirepb.ResultsQuery{Pattern: w.key, Keys: []string{w.key}, Unfinished: true}
+	query := &wirepb.ResultsQuery{Pattern: w.key, Keys: []string{w.key}, Unfinished: true, Outdated: w.opts.Outdated}
 	page, read, err := w.board.ResultsPage(ctx, query, client.ReadOptions{})
 	if err != nil {
 		return nil, err

@@ -108,7 +108,7 @@ func filesOfJob(b *state.Board, l *boardpb.Lease, after string) *wirepb.Attachme
 	return out
 }
 
-// donePrerequisites returns the sorted keys of the done items that l waits for, by its lists Needs and After. It leaves out the
+// donePrerequisites returns the sorted keys of the items in l's lists Needs and After whose results are handed on. It leaves out the
 // keys up to and including after. From each pattern it takes at most one key more than a page holds.
 func donePrerequisites(b *state.Board, l *boardpb.Lease, after string) (keys []string) {
 	for source := range lineage.Sources(l) {
@@ -118,7 +118,7 @@ func donePrerequisites(b *state.Board, l *boardpb.Lease, after string) (keys []s
 		}
 		most := len(keys) + filesPageItems
 		b.ItemsOf(l, source, after, func(other *boardpb.Lease) bool {
-			if other.State == boardpb.LeaseState_LEASE_STATE_DONE && other.Key > after {
+			if board.HandsOn(b, other) && other.Key > after {
 				keys = append(keys, other.Key)
 			}
 			return len(keys) <= most

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/fsm/attemptreads"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
@@ -33,9 +36,15 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 			out.Stranded.Key = example.Key
 		}
 	}
-	// The protocol counts cancelled items as parked too, and the Go client subtracts them.
-	out.Counts.Parked += out.Counts.Cancelled
 	pattern, _ := state.ParsePattern(q.Pattern)
+	if w := board.WithdrawnOf(b, pattern); w != (board.Withdrawn{}) {
+		out.Withdrawn = &wirepb.Withdrawn{Outdated: w.Outdated, Invalidated: w.Invalidated, MootDone: w.MootDone, MootCancelled: w.MootCancelled,
+			OutdatedJobs: w.OutdatedJobs, Remedy: w.Remedy}
+		out.Counts.Done -= w.Outdated + w.Invalidated
+		out.Counts.Cancelled += w.Outdated + w.Invalidated
+	}
+	// The protocol counts results that no longer stand as cancelled, and cancelled items as parked too. The Go client undoes both.
+	out.Counts.Parked += out.Counts.Cancelled
 	isOneItem := pattern.Literal() && out.Counts.Entries > 0 // no other item can come under its key
 	out.Open = !isOneItem && b.OpenRule(pattern) != ""
 	out.Rules = ruleRows(b, pattern)
@@ -77,8 +86,19 @@ func feedersOf(b *state.Board, fed state.Pattern, q *wirepb.FeedersQuery) *wirep
 	return out
 }
 
+// withoutOutdatedBy is for a row whose reason says better what is wrong. It returns nil if no gap is left.
+func withoutOutdatedBy(gaps *boardpb.InputGaps) *boardpb.InputGaps {
+	rest := cmp.Or(proto.CloneOf(gaps), &boardpb.InputGaps{})
+	rest.OutdatedBy = ""
+	if proto.Size(rest) == 0 {
+		return nil
+	}
+	return rest
+}
+
 func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	items, next, refused := board.SelectResults(b, board.ResultsQuery{Pattern: q.Pattern, After: q.After, Limit: q.Limit, Unfinished: q.Unfinished, Keys: q.Keys})
+	items, next, refused := board.SelectResults(b, board.ResultsQuery{Pattern: q.Pattern, After: q.After, Limit: q.Limit, Unfinished: q.Unfinished,
+		Outdated: q.Outdated, Keys: q.Keys})
 	if refused != nil {
 		return refused
 	}
@@ -86,7 +106,11 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 	out.Removed.AtLeast, out.Removed.AtMost, out.Removed.Incomplete = board.RemovedOf(b, q.Pattern)
 	var room markRoom // ends the page early if the warnings about invalidated records (marks) and the sums grow too large
 	for _, item := range items {
-		l := item.Lease
+		l := board.WithinScope(b, item.Lease)
+		if item.Withheld && !q.Unfinished {
+			out.LeftOut = append(out.LeftOut, &wirepb.ItemResult{Key: l.Key, Generation: l.Generation, DoneWallMs: l.EndedWallMs})
+			continue
+		}
 		row := &wirepb.ItemResult{
 			Key: l.Key, Input: item.Input.GetValue(), InputGone: item.InputGone,
 			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
@@ -102,10 +126,20 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			row.Result, row.Attachments = nil, nil
 			row.ResultWithheld, row.ResultGone = true, true
 		}
-		if row.Status == boardpb.ItemStatus_ITEM_STATUS_DONE {
+		if standing := marktext.Standing(l); standing != "" && !board.HandsOn(b, l) {
+			row.Standing, row.Reason, row.Remedy = standing, marktext.Cause(l), marktext.Remedy(l)
+			row.Gaps = withoutOutdatedBy(row.Gaps)
+		}
+		row.Moot = marktext.IsMoot(l)
+		switch {
+		case item.Withheld && row.Moot:
+			row.Status, row.DoneWallMs = boardpb.ItemStatus_ITEM_STATUS_CANCELLED, l.EndedWallMs
+		case item.Withheld:
+			row.Status, row.DoneWallMs = boardpb.ItemStatus_ITEM_STATUS_PARKED, l.EndedWallMs
+		case row.Status == boardpb.ItemStatus_ITEM_STATUS_DONE:
 			row.ResultRef, row.DoneWallMs, row.WorkMs = l.ResultRef, l.EndedWallMs, l.EndedTMs-l.AcquiredTMs
 			row.RepeatedStep, row.KeptWork, row.DoubtfulWait = l.RepeatedStep, l.KeptWork, l.DoubtfulWait
-		} else {
+		default:
 			row.BlockedBy = board.BlockedBy(b, l)
 			if row.Worker == "" && len(l.Previous) > 0 {
 				row.Worker = l.Previous[0].Owner

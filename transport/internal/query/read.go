@@ -360,7 +360,7 @@ func readerRows(rows []board.ReaderRow) (out []*wirepb.ReaderRow) {
 
 func leases(b *state.Board, actor *boardpb.Actor, q *wirepb.LeasesQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	rows, next, refused := board.Leases(b, board.LeaseFilter{
-		Pattern: q.Pattern, Holder: q.Holder, Reclaimable: q.Reclaimable, States: q.States,
+		Pattern: q.Pattern, Holder: q.Holder, Reclaimable: q.Reclaimable, Outdated: q.Outdated, States: q.States,
 		ExpiringWithinMs: q.ExpiringWithinMs, Limit: q.Limit, After: q.After,
 	})
 	if refused != nil {

@@ -32,8 +32,10 @@ func describe(b *state.Board, actor *boardpb.Actor) *wirepb.DescribeAnswer {
 	return out
 }
 
-// shownLease leaves out which item of another scope will make a trigger post what this item waits for. l may be nil.
+// shownLease leaves out which item of another scope will make a trigger post what this item waits for, or has made it outdated.
+// l may be nil.
 func shownLease(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
+	l = board.WithinScope(b, l)
 	if feeder := l.GetLineage().GetFeeder(); feeder != "" && !b.Scope().Covers(feeder) {
 		l = proto.CloneOf(l)
 		l.Lineage.Feeder = ""

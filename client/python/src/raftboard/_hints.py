@@ -1,5 +1,7 @@
 """Rewrites the hints of common refusals so that they suggest Python calls or commands, and not HTTP routes."""
 
+import shlex
+
 from ._records import Object
 from ._request import Request
 
@@ -29,6 +31,17 @@ def python_hint(problem: Object, request: Request) -> str:
     if space := problem.get("add_namespace"):
         return f"{hint}; in Python, that is `board.add_namespace({space['pattern']!r}, {space['mode']!r})`"
     return hint
+
+
+def standing_hint(standing: str, items: str) -> str:
+    """Say what to do about the results of a key or pattern that are "outdated" or "invalidated"."""
+    word = shlex.quote(items)
+    if standing == "invalidated":
+        return f"to redo it: `board.retry({items!r}, status='done')`, or `raftboard retry {word} --status done`"
+    return (
+        f"to redo what is outdated: `board.retry({items!r}, outdated=True)`, or `raftboard retry {word} --outdated`; "
+        f"to use it as it is: `board.accept({items!r})`, or `raftboard accept {word}`"
+    )
 
 
 def name_commands_for_room(problem: Object, board: str) -> None:

@@ -257,6 +257,7 @@ class InputGaps(Record):
     gone: int = 0  # They were done, and had been removed when the attempt began.
     perhaps_gone: int = 0  # Up to so many more may have been removed before the job could read them.
     parked: int = 0
+    invalidated: int = 0  # Their results were left out, because they had been invalidated.
     feeders: int = 0  # Unfinished items whose completion will make triggers add to the input.
     outdated_by: str = ""  # A source whose result was discarded by a retry, or was made from a discarded result.
     doubtful_source: str = ""  # The first source whose result had a warning: a triggering item, `needs` or `after`.
@@ -271,6 +272,8 @@ class ItemResult(Record):
     """An item with its result. Only one whose `status` is "done" has a result.
 
     `result_withheld` says that the result is stored under a key outside your credential's scope.
+    `standing` is "outdated" or "invalidated" if the result no longer stands. That is then the `status` too, and the
+    row has the result only if you have asked for it. `incomplete` says that it was made without some of its input.
     """
 
     key: str
@@ -283,6 +286,8 @@ class ItemResult(Record):
     result_withheld: bool = False
     status: str = "done"
     reason: str = ""
+    standing: str = ""
+    incomplete: bool = False
 
     @property
     def attachments(self) -> list[Attachment]:
@@ -301,7 +306,7 @@ class ItemResult(Record):
 
     @property
     def input_gaps(self) -> InputGaps | None:
-        """Set if the item ran on only a part of its input, or on a result that a retry has sent back."""
+        """Set if the item ran on only a part of its input."""
         return gaps_in(self.json)
 
     @property

@@ -7,6 +7,7 @@ from typing import Any
 from ._client import Client
 from ._engine import backoff, log, now
 from ._errors import Error, RateLimited, Unavailable
+from ._hints import standing_hint
 from ._records import Object, millis
 from ._request import Request
 
@@ -21,18 +22,20 @@ def deadline_after(timeout: float | None) -> float:
 
 
 class WaitCalls(Client):
-    async def result(self, key: str, timeout: float | None = None) -> Any:
+    async def result(self, key: str, timeout: float | None = None, *, outdated: bool = False) -> Any:
         """Wait until an item is done, and return the value of its result. The wait outlives outages.
 
         It raises an Error with the code "wrong_state" if the item or a prerequisite is parked or cancelled, and
         NotFound if the item is missing or was removed. After `timeout` seconds, the code is "timeout" and the item
         stays. Each has the key in `json["key"]`. If no worker runs the item, the reason is logged after a few seconds.
+
+        A result that is outdated or invalidated raises "wrong_state" too, unless you pass `outdated=True`.
         """
         if not isinstance(key, str):
             raise TypeError("result takes an item's key: pass what post_to returns, or the `.key` of what post returns")
-        return await self._await_result(key, deadline_after(timeout), since=None)
+        return await self._await_result(key, deadline_after(timeout), since=None, outdated=outdated)
 
-    async def _await_result(self, key: str, deadline: float, since: int | None) -> Any:
+    async def _await_result(self, key: str, deadline: float, since: int | None, outdated: bool = False) -> Any:
         """Poll until the item is done.
 
         `since` is a revision at which the item existed. With it, the board can tell this item from a later one that
@@ -44,7 +47,7 @@ class WaitCalls(Client):
         failures = 0
         while True:
             try:
-                answer = await self._poll_result(key, max(0, min(poll_time, deadline - now())), since)
+                answer = await self._poll_result(key, max(0, min(poll_time, deadline - now())), since, outdated)
             # An outage counts as a poll that timed out. Raising NotDone would tell the caller that it may post again.
             except (Unavailable, RateLimited) as error:
                 answer = {"outcome": "timeout", "field": "outage", "message": f"{key} cannot be read: {error.message}"}
@@ -68,13 +71,17 @@ class WaitCalls(Client):
             since = answer.get("rev") or since
             poll_time = POLL_TIME
 
-    async def _poll_result(self, key: str, wait: float, since: int | None) -> Object:
-        request = Request("GET", f"results/{key}", query={"wait_ms": millis(wait), "since": since}, wait=wait)
+    async def _poll_result(self, key: str, wait: float, since: int | None, outdated: bool) -> Object:
+        query = {"wait_ms": millis(wait), "since": since, "outdated": outdated or None}
+        request = Request("GET", f"results/{key}", query=query, wait=wait)
         try:
             return await self._send(request)
         except Error as error:
             error.json.setdefault("key", key)
-            if error.code == "wrong_state" and (status := error.json.get("field")) in ("parked", "cancelled"):
+            status = error.json.get("field") if error.code == "wrong_state" else ""
+            if status in ("outdated", "invalidated"):
+                error.hint = error.json["hint"] = self._for_caller(standing_hint(status, key))
+            elif status in ("parked", "cancelled"):
                 hint = f"fix the cause, and put the item back with `board.retry({key!r}, status={status!r})`"
                 error.hint = error.json["hint"] = self._for_caller(hint)
             raise

@@ -3,6 +3,7 @@
 import asyncio
 import heapq
 import pickle
+from collections import Counter
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 from tempfile import SpooledTemporaryFile
@@ -12,6 +13,7 @@ from ._client import Client
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
 from ._feeders import TriggerWait
+from ._hints import standing_hint
 from ._nested import warn_of_nested
 from ._queue_names import queue_pattern
 from ._records import ItemResult, Object, Record
@@ -52,23 +54,30 @@ def _removed(page: Object) -> Removed:
     )
 
 
-def _count_all_done(pattern: str, queue: Queue) -> int:
-    """Count the items of a queue, and raise unless all are done and no more are to come."""
-    lacks = [f"{count} {status}" for status, count in queue.counts.items() if count and status != "done"]
+def _count_all_done(pattern: str, queue: Queue, outdated: bool) -> int:
+    """Count the results of a queue, and raise unless all items have one and no more are to come."""
+    withdrawn = Counter(queue.withdrawn)
+    withheld = {} if outdated else {standing: withdrawn[standing] for standing in ("outdated", "invalidated")}
+    # A trigger posted the moot items for results that were withdrawn. It posts others instead, so nothing is lacking.
+    counts = dict(queue.counts) | {"cancelled": queue.counts["cancelled"] - withdrawn["moot_cancelled"]} | withheld
+    lacks = [f"{count} {status}" for status, count in counts.items() if count and status != "done"]
     if queue.open:
         lacks.append("the queue is open")
     # Feeders that were posted after a wait began are no reason, because a steady flow of work always has some.
     if any(queue.feeders.get(kind) for kind in ("awaited", "paused", "parked", "stuck")):
         lacks.append(queue.feeders["note"])
     if lacks:
-        raise Error.make(
-            "wrong_state",
-            f"not all items of {pattern} are done: {', '.join(lacks)}",
+        hint = (
             "pass wait=SECONDS to wait for those that can still run, unfinished=True to list them too, "
-            "or partial=True if the done ones are enough",
-            counts=queue.json["counts"],
+            "or partial=True if the done ones are enough"
         )
-    return queue.counts["done"]
+        if withheld.get("invalidated"):  # The remedy names the first, because a retry of the pattern would redo all.
+            hint = queue.withdrawn["remedy"]
+        elif withheld.get("outdated") or withdrawn["outdated_jobs"]:
+            hint = standing_hint("outdated", pattern)
+        message = f"not all items of {pattern} are done: {', '.join(lacks)}"
+        raise Error.make("wrong_state", message, hint, counts=queue.json["counts"])
+    return queue.counts["done"] - sum(withheld.values()) - (0 if outdated else withdrawn["moot_done"])
 
 
 class ResultCalls(Client):
@@ -79,6 +88,7 @@ class ResultCalls(Client):
         order: Literal["key", "posted"] = "key",
         unfinished: bool = False,
         partial: bool = False,
+        outdated: bool = False,
         wait: float = 0,
     ) -> AsyncIterator[ItemResult]:
         """Iterate over the items with their results, in the order of their keys or of their posting.
@@ -88,6 +98,9 @@ class ResultCalls(Client):
         `partial` leaves those out instead, and `unfinished` lists the existing ones too, each with its
         `status` and `reason`. For the order of posting, all rows are first read into a temporary file.
         A warning is logged if items were removed.
+
+        An item whose result is outdated or invalidated counts as not done. With `outdated`, it is listed with that
+        result, and its `standing` says which.
 
         With `wait`, it first waits until no item can end by itself any more and the queue is not open.
         It also waits for items whose completion will make a trigger post to the pattern, if they exist now and can run.
@@ -104,15 +117,16 @@ class ResultCalls(Client):
         # The count comes before the rows. Otherwise it would miss an item that ends behind a page that has been read.
         ended = await self._await_end(pattern, wait, triggers) if wait else None
         if not (partial or unfinished):
-            unlisted = _count_all_done(pattern, await triggers.count(self._send) if ended is None else ended)
-            if not (unlisted or wait):
+            queue = await triggers.count(self._send) if ended is None else ended
+            unlisted = _count_all_done(pattern, queue, outdated)
+            if not (unlisted or wait or queue.withdrawn):
                 log.warning("no item matches %s, so there are no results", pattern)
-        rows = self._result_rows(pattern, unfinished)
+        rows = self._result_rows(pattern, unfinished, outdated)
         async for row in _as_posted(rows) if order == "posted" else rows:
             unlisted -= 1
-            yield ItemResult.parse(row)
+            yield ItemResult.parse(row | {"status": row["standing"]} if "standing" in row else row)
         if unlisted > 0:  # An item may have been retried before its page was read.
-            _count_all_done(pattern, await triggers.count(self._send))
+            _count_all_done(pattern, await triggers.count(self._send), outdated)
 
     async def removed(self, pattern: str) -> Removed:
         """Count the items of a pattern that were removed, and so are missing from `results`."""
@@ -147,9 +161,9 @@ class ResultCalls(Client):
             log.warning("%s has items without a result: %d parked, %d cancelled and %d stuck", pattern, *without)
         return queue
 
-    async def _result_rows(self, pattern: str, unfinished: bool) -> AsyncIterator[Object]:
-        request, warned = get("results", pattern=pattern, unfinished=unfinished or None, limit=1000), False
-        found_any = False
+    async def _result_rows(self, pattern: str, unfinished: bool, outdated: bool) -> AsyncIterator[Object]:
+        request = get("results", pattern=pattern, unfinished=unfinished or None, outdated=outdated or None, limit=1000)
+        warned = found_any = False
         while True:
             page = await self._send(request)
             if (removed := _removed(page)) and not warned:

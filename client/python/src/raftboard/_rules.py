@@ -101,6 +101,7 @@ class Queue(Record):
     for_others: int = 0
     owed: int = 0  # Blocked items that triggers have yet to post.
     feeders: Object = field(default_factory=dict, hash=False)
+    withdrawn: Object = field(default_factory=dict, hash=False)  # Counts the "outdated" and "invalidated" done items.
 
     @classmethod
     def parse(cls, members: Object) -> Self:

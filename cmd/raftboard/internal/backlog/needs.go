@@ -19,7 +19,7 @@ import (
 func (a *app) needsCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "needs [KEY]", Short: "Print the prerequisites of an item with their results, as JSON Lines",
 		Long: `Each line has the "key", "input", "result" and "status" of an item that KEY needs or comes after,
-as they are now. An item that is not done has the result null, and a "reason" if it has failed.
+as they are now. An item that is not done, outdated or invalidated has the result null, and may have a "reason".
 The files of a result are listed under "attachments"; a job has them in $RAFTBOARD_IN/needs.
 Inside a command of work or run, KEY defaults to the command's item.`,
 		Example: `raftboard post claims/part 12

@@ -82,7 +82,7 @@ func (a *app) noteDoneOnlyInFile(ctx context.Context, b *client.Board, list *pos
 			pattern.add(list.Done.Key(i))
 		}
 		slices.Sort(keys)
-		for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern.String(), Keys: keys, Unfinished: true}, client.ReadOptions{}) {
+		for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern.String(), Keys: keys, Unfinished: true, Outdated: true}, client.ReadOptions{}) {
 			if err != nil {
 				a.console.Warn("note: rows that are done in the file may still be unfinished on the board, which could not be checked: %v", err)
 				return

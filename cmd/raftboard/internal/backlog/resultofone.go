@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"time"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
@@ -29,7 +28,7 @@ func (a *app) resultAsText(ctx context.Context, _ *client.Board, key string, f r
 // That revision distinguishes the item from a later one under the same key.
 func (a *app) printResultOf(ctx context.Context, key string, since uint64, f resultFlags) error {
 	a.endPost() // any post is over, so the waits of the job that runs this command need not be held up any longer
-	item, err := a.awaitResultOf(ctx, key, since, f.wait)
+	item, err := a.awaitResultOf(ctx, key, since, f)
 	if err != nil {
 		return err
 	}
@@ -56,13 +55,13 @@ func (a *app) printResultOf(ctx context.Context, key string, since uint64, f res
 	return a.console.Raw([]byte(render.Raw(item.Result).Text()), endLine)
 }
 
-func (a *app) awaitResultOf(ctx context.Context, key string, since uint64, limit time.Duration) (*wirepb.ItemResult, error) {
+func (a *app) awaitResultOf(ctx context.Context, key string, since uint64, f resultFlags) (*wirepb.ItemResult, error) {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return nil, err
 	}
 	inJob := cli.Getenv("RAFTBOARD_KEY") != "" || cli.Getenv("RAFTBOARD_BATCH_ITEM") != ""
-	item, err := resultwait.For(ctx, b, key, resultwait.Options{Since: since, Limit: &limit, InJob: inJob, Waiting: func(why *boardpb.Result) {
+	item, err := resultwait.For(ctx, b, key, resultwait.Options{Since: since, Limit: &f.wait, InJob: inJob, Outdated: f.outdated, Waiting: func(why *boardpb.Result) {
 		a.console.Warn("waiting: %s; %s", why.Message, a.console.Worded(why.HintWording))
 	}})
 	waitAgain := a.console.Hint("the item stays in the queue; to wait for it: {results $key --text --wait forever}", key)

@@ -34,6 +34,7 @@ type resultFlags struct {
 	order              string
 	sums               []string
 	all, partial       bool
+	outdated           bool
 	inputColumns, bom  bool
 	follow, untilEmpty bool
 	text               bool
@@ -79,6 +80,9 @@ func (a *app) resultsCommand() *cobra.Command {
 unless you give --partial. So it does if the queue is open, or if triggers will post to it when other items are
 done. Standard error counts those items, and the removed ones.
 
+An outdated result was made from one that has since been sent back or invalidated. It counts as unfinished, and so
+does an invalidated one. An incomplete result was made without some of its input. It is printed, with a warning.
+
 With -o csv, each field of the results gets a column, and text that a spreadsheet would run as a formula
 gets a leading apostrophe. If --follow finds an item already removed, it prints it as gone and exits with 1.
 
@@ -118,6 +122,7 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 	fs.StringVar(&f.order, "order", orderByKey, "the order of the items: key or posted")
 	fs.BoolVar(&f.all, "all", false, "also print unfinished and cancelled items, with their status and reason")
 	fs.BoolVar(&f.partial, "partial", false, "print the items that are done so far, and exit with 0 even if others are not")
+	fs.BoolVar(&f.outdated, "outdated", false, "also print the results that are outdated or invalidated, marked as such")
 	fs.BoolVar(&f.inputColumns, "input-columns", false, "in CSV, give each field of the inputs a column")
 	fs.StringSliceVar(&f.sums, "sums", nil, "give the counts with these `names` a column each in a table or CSV; JSON always has them all")
 	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
@@ -131,6 +136,17 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 	return c
 }
 
+// counted returns the counts of a queue as the flags see them.
+func (f resultFlags) counted(queue *wirepb.QueueAnswer) *wirepb.QueueAnswer {
+	if f.outdated {
+		return queue.WithOutdated()
+	}
+	return queue
+}
+
+// showsStatus tells whether the rows can be anything but good results, and so need their status.
+func (f resultFlags) showsStatus() bool { return f.all || f.outdated }
+
 // download fetches the files of results, if the flags ask for that.
 func (f resultFlags) download(ctx context.Context, items ...*wirepb.ItemResult) error {
 	var versions []transfer.Version
@@ -142,10 +158,10 @@ func (f resultFlags) download(ctx context.Context, items ...*wirepb.ItemResult) 
 	return f.files.Fetch(ctx, versions...)
 }
 
-// resultTotals counts the items of a listing. An item is incomplete if the board no longer has its input or its result.
+// resultTotals counts the items of a listing. An item is gone if the board no longer has its input or its result.
 type resultTotals struct {
-	done, incomplete, withheld int
-	removed                    *wirepb.RemovedCount
+	done, gone, withheld int
+	removed              *wirepb.RemovedCount
 }
 
 func (a *app) results(ctx context.Context, b *client.Board, pattern string, f resultFlags) error {
@@ -160,10 +176,10 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 		return err
 	}
 	defer a.console.SayRev(read.Rev)
-	if queue, err = a.recountIfShort(ctx, b, pattern, queue, totals); err != nil {
+	if queue, err = a.recountIfShort(ctx, b, pattern, queue, totals, f); err != nil {
 		return err
 	}
-	notDone, _ := jsonform.Unfinished(queue.GetCounts())
+	notDone, _ := f.counted(queue).Lacking()
 	hasNothing := notDone+uint64(totals.done) == 0 && triggertext.ToCome(queue) == ""
 	if hasNothing && jsonform.RemovedText(totals.removed) == "" {
 		a.console.Warn("no item matches %s", pattern)
@@ -173,8 +189,8 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 
 // recountIfShort counts the queue again if the listing had fewer done items than the first count. One of them may have been retried
 // before its page was read.
-func (a *app) recountIfShort(ctx context.Context, b *client.Board, pattern string, queue *wirepb.QueueAnswer, totals resultTotals) (*wirepb.QueueAnswer, error) {
-	if uint64(totals.done) >= queue.GetCounts().GetDone() {
+func (a *app) recountIfShort(ctx context.Context, b *client.Board, pattern string, queue *wirepb.QueueAnswer, totals resultTotals, f resultFlags) (*wirepb.QueueAnswer, error) {
+	if uint64(totals.done) >= f.counted(queue).GoodResults() {
 		return queue, nil
 	}
 	queue, _, err := b.QueueWithFeeders(ctx, pattern, queue.GetFeeders().GetPostedBefore(), a.remote.Reading())
@@ -184,7 +200,8 @@ func (a *app) recountIfShort(ctx context.Context, b *client.Board, pattern strin
 // reportNotDone counts the items that are not done, or says why more are to come. It fails if the output leaves those out, and the
 // caller has not asked for that.
 func (a *app) reportNotDone(pattern string, done int, queue *wirepb.QueueAnswer, f resultFlags) error {
-	notDone, statuses := jsonform.Unfinished(queue.GetCounts())
+	queue = f.counted(queue)
+	notDone, statuses := queue.Lacking()
 	counts := fmt.Sprintf("%d done, %d not done (%s)", done, notDone, statuses)
 	toCome := triggertext.ToCome(queue)
 	if f.partial || f.all && !f.waits {
@@ -207,12 +224,25 @@ func (a *app) reportNotDone(pattern string, done int, queue *wirepb.QueueAnswer,
 	if !client.MoreToCome(queue) {
 		advice = a.console.Hint("add --partial if the done items are enough; see why the others cannot finish: {results $pattern --all}", pattern)
 	}
-	return cli.Incomplete(counts, advice)
+	return cli.Incomplete(counts, cmp.Or(a.remedy(queue), advice))
+}
+
+// remedy says what to do about the outdated items of a queue, or those that hold it up. It is "" if there are none.
+func (a *app) remedy(queue *wirepb.QueueAnswer) string {
+	if remedy := queue.GetWithdrawn().GetRemedy(); remedy != nil {
+		return a.console.Worded(remedy)
+	}
+	for _, cause := range queue.GetParked() {
+		if marktext.Standing(cause) != "" {
+			return cause.Key + " is outdated, and holds up others; " + a.console.Worded(marktext.Remedy(cause))
+		}
+	}
+	return ""
 }
 
 // printResults prints the items of a queue that has just been counted, and warns of what the output lacks.
 func (a *app) printResults(ctx context.Context, b *client.Board, pattern string, f resultFlags, queue *wirepb.QueueAnswer) (resultTotals, error) {
-	notDone, _ := jsonform.Unfinished(queue.GetCounts())
+	notDone, _ := f.counted(queue).Lacking()
 	rows := a.newResultRows(f)
 	defer rows.Close()
 	kept := spool.NewSorted[*wirepb.ItemResult](a.console.NoteNoDisk)
@@ -231,6 +261,7 @@ func (a *app) printResults(ctx context.Context, b *client.Board, pattern string,
 	}
 	summary := append(jsonform.Obj("not_done", notDone), jsonform.Removed(totals.removed)...)
 	summary.AddSet("cancelled", queue.GetCounts().GetCancelled())
+	summary = append(summary, jsonform.Withdrawn(queue)...)
 	summary.AddSet("open", queue.GetOpen())
 	summary = append(summary, jsonform.StillToPost(queue)...)
 	summary.Add("results", nil)
@@ -242,8 +273,8 @@ func (a *app) printResults(ctx context.Context, b *client.Board, pattern string,
 	if err != nil {
 		return totals, err
 	}
-	if totals.incomplete > 0 {
-		a.console.WarnOfLoss("warning: the board no longer has the input or the result of %s; the output marks them as gone", cli.CountOf(totals.incomplete, "item"))
+	if totals.gone > 0 {
+		a.console.WarnOfLoss("warning: the board no longer has the input or the result of %s; the output marks them as gone", cli.CountOf(totals.gone, "item"))
 	}
 	a.warnWithheld(totals.withheld)
 	a.warnRemoved(totals.removed)
@@ -257,7 +288,7 @@ func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, 
 		opts.Consistency = client.Linearizable
 	}
 	after := ""
-	for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern, Unfinished: f.all}, opts) {
+	for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern, Unfinished: f.all, Outdated: f.outdated}, opts) {
 		if err != nil {
 			return totals, cli.Refused(err)
 		}
@@ -277,7 +308,7 @@ func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, 
 				totals.withheld++
 			}
 			if item.InputGone || isLost(item) {
-				totals.incomplete++
+				totals.gone++
 			}
 			a.warnOfMark(item)
 			if err := take(item); err != nil {
@@ -325,8 +356,7 @@ func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
 // used doubtful steps.
 func (a *app) warnOfMark(item *wirepb.ItemResult) {
 	a.console.WarnOfMark(cmp.Or(item.ResultMark, item.InputMark))
-	ofInput := marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps})
-	for _, warning := range append(ofInput, marktext.ResultWarnings(item)...) {
+	for _, warning := range marktext.RowWarnings(item) {
 		a.console.WarnOfLoss("warning: %s: %s", item.Key, warning)
 	}
 }
@@ -362,7 +392,7 @@ type resultRows struct {
 
 func (a *app) newResultRows(f resultFlags) resultRows {
 	columns := []string{"KEY", "+WORKER", "+ATTEMPTS", "+DONE", "+TOOK", "INPUT", "RESULT"}
-	if f.all {
+	if f.showsStatus() {
 		columns = append(columns, "STATUS", "REASON")
 	}
 	for _, name := range f.sums {
@@ -373,7 +403,7 @@ func (a *app) newResultRows(f resultFlags) resultRows {
 
 func (r resultRows) print(item *wirepb.ItemResult) error {
 	o := jsonform.ItemResult(item)
-	if r.flags.all {
+	if r.flags.showsStatus() {
 		o = jsonform.ItemWithStatus(item)
 	}
 	if r.Machine() {
@@ -394,8 +424,8 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 	if item.ResultWithheld {
 		cells[len(cells)-1] = "(withheld: your token does not reach " + item.ResultRef + ")"
 	}
-	if r.flags.all {
-		cells = append(cells, item.Status.Word(), reasonOf(item))
+	if r.flags.showsStatus() {
+		cells = append(cells, item.StatusWord(), reasonOf(item))
 	}
 	cells = append(cells, sumCells(item, r.flags.sums)...)
 	// A landing records what became of the job's changes in Git. The table's header may have been printed without this column,

@@ -11,7 +11,6 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -50,9 +49,9 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		if err != nil {
 			return cli.Refused(err)
 		}
-		notDone, _ := jsonform.Unfinished(queue.GetCounts())
-		cancelled := int(queue.GetCounts().GetCancelled())
-		onBoard = int(notDone) - cancelled + int(queue.GetCounts().GetDone()) // notDone includes the cancelled items
+		n := queue.GetCounts()
+		cancelled := n.GetCancelled()
+		onBoard = int(n.GetReady() + n.GetHeld() + n.GetDelayed() + n.GetBlocked() + n.GetParked() + f.counted(queue).GoodResults())
 		if cancelled > 0 && uint(onBoard) < f.count && !f.untilEmpty {
 			a.console.Warn("warning: cancelled items do not count, and the board has %s besides, so --count %d is not reached unless more are "+
 				"posted or retried; --until-empty ends once no item can still finish", cli.CountOf(onBoard, "matching item"), f.count)
@@ -61,7 +60,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 			a.console.Warn("%s", a.console.OpenText(queue))
 		}
 	}
-	opts := client.FollowOptions{UntilEmpty: f.untilEmpty, Listed: func(removed *wirepb.RemovedCount) {
+	opts := client.FollowOptions{UntilEmpty: f.untilEmpty, Outdated: f.outdated, Listed: func(removed *wirepb.RemovedCount) {
 		if a.warnRemoved(removed) && uint(onBoard) < f.count {
 			a.console.WarnOfLoss("warning: removed items do not count, and the board has %s left, so --count %d is not reached unless more are posted; "+
 				"--until-empty ends once no item can still finish", cli.CountOf(onBoard, "matching item"), f.count)
@@ -70,7 +69,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 	var last *wirepb.QueueAnswer
 	explain := a.waitExplainer(ctx, b, pattern)
 	opts.Counted = func(queue *wirepb.QueueAnswer) {
-		notDone, _ := jsonform.Unfinished(queue.GetCounts())
+		notDone, _ := queue.Lacking()
 		// Without --until-empty the queue is counted only once, so this note is not repeated.
 		if notDone+queue.GetCounts().GetDone() == 0 && !f.untilEmpty {
 			a.console.Warn("waiting: no item matches %s yet", pattern)

@@ -121,7 +121,7 @@ func (s *resultSheet) printHeader() error {
 		return nil
 	}
 	last := []string{"worker", "attempts", "done_at", "work_ms", "gone"}
-	if s.flags.all {
+	if s.flags.showsStatus() {
 		last = append([]string{"status", "reason"}, last...)
 	}
 	if s.landings {
@@ -151,8 +151,8 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 		return err
 	}
 	row := slices.Concat([]string{render.CSVText(item.Key)}, inputs, results)
-	if s.flags.all {
-		row = append(row, item.Status.Word(), render.CSVText(reasonOf(item)))
+	if s.flags.showsStatus() {
+		row = append(row, item.StatusWord(), render.CSVText(reasonOf(item)))
 	}
 	var gone []string
 	if item.InputGone {

@@ -12,7 +12,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
 	"raftboard/internal/worker/diskname"
 	wirepb "raftboard/transport/pb"
@@ -47,16 +47,17 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 	}
 	totals, err := a.printResults(ctx, b, pattern, f, queue)
 	if err == nil {
-		queue, err = a.recountIfShort(ctx, b, pattern, queue, totals)
+		queue, err = a.recountIfShort(ctx, b, pattern, queue, totals, f)
 	}
-	switch notDone, _ := jsonform.Unfinished(queue.GetCounts()); {
+	queue = f.counted(queue)
+	switch notDone, _ := queue.Lacking(); {
 	case err != nil:
 		return err
 	case notDone > 0 && !f.partial:
 		return a.explainNotDone(ctx, b, pattern, queue)
 	case notDone > 0, triggertext.ToCome(queue) != "":
 		return a.reportNotDone(pattern, totals.done, queue, f)
-	case totals.done == 0:
+	case totals.done == 0 && queue.GetWithdrawn() == nil:
 		return &exitcode.Error{Status: exitcode.NotFound, Msg: "no item matches " + pattern,
 			Hint: a.console.Hint("see what is there: {queue-list}; to wait for some that are not posted yet, first run {queue-open $pattern}", pattern)}
 	}
@@ -92,8 +93,8 @@ func (a *app) waitExplainer(ctx context.Context, b *client.Board, pattern string
 
 // queueText counts the items of a queue, and names the rules that keep it from ending.
 func queueText(queue *wirepb.QueueAnswer) string {
-	notes := []string{fmt.Sprintf("%d done", queue.GetCounts().GetDone())}
-	if notDone, statuses := jsonform.Unfinished(queue.GetCounts()); notDone > 0 {
+	notes := []string{fmt.Sprintf("%d done", queue.GoodResults())}
+	if notDone, statuses := queue.Lacking(); notDone > 0 {
 		notes[0] += fmt.Sprintf(", %d not done (%s)", notDone, statuses)
 	}
 	if i := slices.IndexFunc(queue.GetRules(), func(row *wirepb.RuleRow) bool { return row.HoldsBack != "" }); i >= 0 {
@@ -118,17 +119,25 @@ func (a *app) explainNotDone(ctx context.Context, b *client.Board, pattern strin
 	if err != nil {
 		return cli.Refused(err)
 	}
-	for _, row := range own.GetLeases() {
-		if !slices.ContainsFunc(causes, func(l *boardpb.Lease) bool { return l.Key == row.Lease.Key }) {
+	outdated := &wirepb.LeasesAnswer{}
+	if queue.GetWithdrawn().GetOutdated() > 0 {
+		outdated, _, err = b.Leases(ctx, &wirepb.LeasesQuery{Pattern: pattern, Limit: namedReasons, Outdated: true,
+			States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_DONE}}, client.ReadOptions{})
+		if err != nil {
+			return cli.Refused(err)
+		}
+	}
+	for _, row := range slices.Concat(own.GetLeases(), outdated.GetLeases()) {
+		if !marktext.IsMoot(row.Lease) && !slices.ContainsFunc(causes, func(l *boardpb.Lease) bool { return l.Key == row.Lease.Key }) {
 			causes = append(causes, row.Lease)
 		}
 	}
 	text := fmt.Sprintf("%s has ended with %s", pattern, queueText(queue))
 	firstKey := ""
 	for _, item := range causes[:min(len(causes), namedReasons)] {
-		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, item.Status().Word(), render.Safe(cli.StuckReason(item)))
+		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, marktext.StatusWord(item), render.Safe(cli.StuckReason(item)))
 		firstKey = cmp.Or(firstKey, item.Key)
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: text,
-		Hint: a.console.Hint("--all prints every item with its reason; see how to get one moving: {why $key}", cmp.Or(firstKey, "KEY"))}
+		Hint: cmp.Or(a.remedy(queue), a.console.Hint("--all prints every item with its reason; see how to get one moving: {why $key}", cmp.Or(firstKey, "KEY")))}
 }

@@ -16,7 +16,7 @@ func acknowledges(cmd *cobra.Command, args []string) bool {
 	}
 	switch strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") {
 	case "set", "append", "delete", "txn", "invalidate",
-		"post", "cancel", "retry", "edit", "purge", "work", "complete", "fail", "release", "heartbeat", "progress",
+		"post", "cancel", "retry", "edit", "accept", "purge", "work", "complete", "fail", "release", "heartbeat", "progress",
 		"loop keepalive", "loop close", "lock", "unlock", "login", "logout", "profile use",
 		"queue pause", "queue resume", "queue limit", "queue open", "queue finish",
 		"trigger add", "trigger pause", "trigger resume", "trigger remove",

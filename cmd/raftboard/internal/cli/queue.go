@@ -9,6 +9,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/budgettext"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
@@ -34,6 +35,9 @@ func (c *Console) BudgetStopText(rule *boardpb.QueueRule) string {
 
 // StuckReason says why an item keeps its queue from finishing.
 func StuckReason(item *boardpb.Lease) string {
+	if marktext.Standing(item) != "" {
+		return marktext.Cause(item)
+	}
 	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
 		return "it comes after a pattern that no item has matched"
 	}

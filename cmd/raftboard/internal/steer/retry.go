@@ -13,6 +13,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
+	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -20,14 +21,14 @@ func (a *app) retryCommand() *cobra.Command {
 	var opts client.RetryOptions
 	var kept []*wirepb.WhyRow // the failed waits that a retried job will remember
 	var failure string        // the id that --failure gives
-	c := a.itemCommand(cli.Verb{Use: "retry KEY|PATTERN", Short: "Put parked, cancelled or done items back in the queue",
+	c := a.itemCommand(cli.Verb{Use: "retry KEY|PATTERN", Short: "Put parked, cancelled, done or outdated items back in the queue",
 		Long: `The items get all their attempts again, and prerequisites go first. The next claimant gets the note,
 and the earlier result of an item that was done. --status delayed ends the items' delays.
 
-Done and running items that used a result which is sent back keep it, and retry names them.
---dependents redoes them, and what used theirs in turn. It withdraws the items that triggers posted for
-that result, which are otherwise only marked as outdated. To do that later, leave out --status done.
-A job that has waited for the result is named until it is done. Only --forget-steps redoes it.
+A retry of a done item sends its result back. The items that used it become outdated, so their results
+are not handed on, and the items that triggers posted for it are withdrawn. --dependents redoes the outdated
+ones at once. --outdated redoes them later, with the outdated items that they were made from, and
+raftboard accept keeps them as they are. A job that is redone goes back to the wait that gave it the old result.
 
 A key that was claimed without a post is retried only if you name it. A supervisor may retry anybody's
 parked and delayed items. ` + whoMay,
@@ -55,10 +56,20 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 			mayRestart: true,
 			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
 				a.noteKeptFailures(kept, total)
-				a.noteOutdated(ctx, b, s, total, opts.Dependents)
+				a.noteOutdated(s, total)
+				a.noteForgotten(ctx, b, s, total)
 				a.notePausingSlots(ctx, b, s)
 			},
+			wanted: func() string {
+				if opts.Outdated {
+					return "is outdated"
+				}
+				return ""
+			},
 			instead: func(key string, status boardpb.ItemStatus) string {
+				if opts.Outdated {
+					return a.seeWhy(key, status)
+				}
 				if !slices.Contains(statuses{ready, blocked, held}, status) {
 					return ""
 				}
@@ -67,6 +78,14 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 	c.Flags().StringVar(&opts.Note, "note", "", "give this note to whoever claims the items next")
 	c.Flags().BoolVar(&opts.Dependents, "dependents", false, "also redo the done and running items that used a result which is or was sent back")
 	c.Flags().BoolVar(&opts.ForgetSteps, "forget-steps", false, "drop the stored steps of the items; without --status, also of those that wait in the queue")
+	c.Flags().BoolVar(&opts.Outdated, "outdated", false, "redo the outdated items, and the outdated ones that they were made from")
+	c.Flags().Func("from", "make the job of one key forget the `step` or wait of this name, and all that came after it", func(name string) error {
+		opts.FromStep = name
+		if name == "" { // an empty variable must not keep the steps
+			return errors.New("give the name of a step")
+		}
+		return nil
+	})
 	c.Flags().Func("failure", "retry only the group with this `id`, which raftboard failures shows", func(id string) error {
 		failure = id
 		if id == "" { // an empty variable must not widen the selection
@@ -91,31 +110,31 @@ func (a *app) notePausingSlots(ctx context.Context, b *client.Board, s selection
 }
 
 // noteOutdated names the items that have used the old result of a retried item, and are not redone.
-func (a *app) noteOutdated(ctx context.Context, b *client.Board, s selection, total client.Steered, withDependents bool) {
+func (a *app) noteOutdated(s selection, total client.Steered) {
 	if total.Outdated == 0 {
 		return
 	}
-	a.console.Warn("note: the old result %s in %s: %s", s.tense("stays", "would stay"), cli.CountOf(total.Outdated, "dependent"),
-		board.SomeOf(total.OutdatedKeys(), total.Outdated))
-	jobs := withWaits(ctx, b, total.OutdatedKeys())
+	keys := total.OutdatedKeys()
+	a.console.Warn("note: this %s %s outdated: %s", s.tense("leaves", "would leave"), cli.CountOf(total.Outdated, "dependent"), board.SomeOf(keys, total.Outdated))
 	switch {
-	// A hint at --dependents is useless if the flag was given, or if all these items are jobs that have waited, which it does not redo.
-	case withDependents, uint64(len(jobs)) == total.Outdated:
 	case s.DryRun:
-		a.console.Warn("hint: --dependents redoes those too, or withdraws them if a trigger posted them")
+		a.console.Warn("hint: --dependents redoes those too")
+	case total.Outdated == 1 && len(keys) == 1:
+		a.console.Suggest("hint: to redo it: {retry-outdated $key}; to use it as it is: {accept $key}", keys[0])
 	default:
-		a.console.Suggest("hint: to redo those too: {retry-dependents $key}", s.Pattern)
-		a.console.Warn("hint: if a trigger posted any of them, that command withdraws those instead, and the trigger posts new ones for the new result")
-	}
-	if len(jobs) > 0 {
-		a.console.Suggest("hint: a job keeps the results that it has waited for; to start it afresh, and run its children again: {retry-afresh $key}", jobs[0])
+		a.console.Suggest("hint: to redo one: {retry-outdated KEY}; to use it as it is: {accept KEY}; to redo them all: {retry-dependents $key}", s.Pattern)
 	}
 }
 
-// withWaits returns those of the keys whose jobs have waited for other items. The retry has succeeded, so a failed read costs only a hint.
-func withWaits(ctx context.Context, b *client.Board, keys []string) []string {
-	return slices.DeleteFunc(keys, func(key string) bool {
-		found, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{Key: key, Limit: 1}, client.ReadOptions{})
-		return len(found.GetWaits()) == 0
-	})
+// noteForgotten names the steps that the job of a single key will run again. The retry has succeeded, so a failed read costs only the note.
+func (a *app) noteForgotten(ctx context.Context, b *client.Board, s selection, total client.Steered) {
+	if !s.isKey() || s.DryRun || total.Changed == 0 {
+		return
+	}
+	why, _, _ := b.Why(ctx, s.Pattern, client.ReadOptions{})
+	for _, row := range why.GetRows() {
+		if row.What == marktext.WhyForgot {
+			a.console.Warn("note: %s", row.About)
+		}
+	}
 }

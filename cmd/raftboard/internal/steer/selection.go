@@ -20,7 +20,7 @@ import (
 const whoMay = `You may change the items that you posted, and an orchestrator or an operator may change any. A pattern
 passes over the others, and the command then exits with 6. It exits with 0 if nothing matches a pattern.`
 
-// An action is what cancel, retry or edit does to the items that it selects.
+// An action is what cancel, retry, edit or accept does to the items that it selects.
 type action struct {
 	verb, past string   // such as "cancel" and "cancelled"
 	byDefault  statuses // the statuses that the action selects without --status
@@ -31,6 +31,8 @@ type action struct {
 	remarks func(s selection, total client.Steered) string
 	// instead says what to do with a single item that has the wrong status. It returns "" if --status is enough.
 	instead func(key string, status boardpb.ItemStatus) string
+	// wanted, if set, says what the action selects instead of statuses, as in "is outdated". It returns "" if it does select by status.
+	wanted func() string
 	// missesHeld, if set, tells whether the held items still lack the change afterwards.
 	missesHeld func() bool
 	// mayRestart says that the action can make a job start afresh, so that it forgets its stored steps and its children.
@@ -79,10 +81,12 @@ func (a *app) itemCommand(v cli.Verb, act action, prepare func() error) *cobra.C
 		return a.steer(ctx, act, s)
 	}
 	c = cli.Leaf(v)
-	c.Flags().StringSliceVar(&words, "status", nil, fmt.Sprintf("%s only items with these `statuses`: %v (default: %s)",
-		act.verb, act.allowed(), strings.Join(act.byDefault.words(), ", ")))
+	if len(act.allowed()) > 0 {
+		c.Flags().StringSliceVar(&words, "status", nil, fmt.Sprintf("%s only items with these `statuses`: %v (default: %s)",
+			act.verb, act.allowed(), strings.Join(act.byDefault.words(), ", ")))
+		cli.CompleteList(c, "status", cli.Words(act.allowed().words()...))
+	}
 	c.Flags().BoolVar(&s.DryRun, "dry-run", false, "count what would be "+act.past+", and change nothing")
-	cli.CompleteList(c, "status", cli.Words(act.allowed().words()...))
 	c.ValidArgsFunction = a.completer.Keys
 	return a.remote.NotingNested(c)
 }
@@ -238,12 +242,13 @@ func (a *app) explainNothing(ctx context.Context, b *client.Board, act action, s
 	switch holds := describeCounts(counts); {
 	case holds == "":
 		a.console.Suggest("note: no item matches {word $pattern}\nhint: {queue-list} shows where there are items", s.Pattern)
+	case act.wanted != nil && act.wanted() != "":
+		a.console.Suggest("note: no item of {word $pattern} $wanted; it has $holds", s.Pattern, act.wanted(), holds)
 	case s.isKey() && holds == "1 "+act.past:
 		a.console.Warn("note: %s is %s already", s.Pattern, act.past)
 	// A retry refuses a key with the wrong status, unless it has --dependents. So this retry has looked for dependents, and found none.
 	case s.isKey() && act.verb == "retry":
 		a.console.Warn("note: no item keeps an earlier result of %s", s.Pattern)
-		a.console.Warn("note: that leaves out a job that has waited for it and is done")
 		if others := act.others.present(counts); len(others) > 0 {
 			a.console.Warn("hint: to retry the item itself, repeat the command with --status %v", others)
 		}

@@ -18,7 +18,8 @@ type app struct {
 // Commands returns the top-level commands of this package.
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
-	return []*cobra.Command{a.cancelCommand(), a.failuresCommand(), a.retryCommand(), a.editCommand(), a.queueCommand(), a.triggerCommand()}
+	return []*cobra.Command{a.cancelCommand(), a.failuresCommand(), a.retryCommand(), a.editCommand(), a.acceptCommand(),
+		a.queueCommand(), a.triggerCommand()}
 }
 
 // onePattern refuses several arguments, which a shell makes of a pattern without quotes if files match it.

@@ -21,16 +21,18 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/marktext"
+	"raftboard/internal/fsm/lineage"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 
 type claimsFlags struct {
-	mine, reclaimable, free, parked, cancelled, done, all, watch bool
-	holder                                                       string
-	expiring                                                     time.Duration
-	limit                                                        uint32
+	mine, reclaimable, free, parked, cancelled, done, outdated, all, watch bool
+	holder                                                                 string
+	expiring                                                               time.Duration
+	limit                                                                  uint32
 }
 
 func (a *app) claimsCommand() *cobra.Command {
@@ -54,6 +56,10 @@ raftboard claims 'claims/**' --all`,
 			if f.cancelled && (byOneState || f.all) {
 				return exitcode.Usagef("leave out one of them", "--cancelled excludes --all, --free, --done and --reclaimable")
 			}
+			byOtherStatus := byOneState || f.parked || f.cancelled
+			if f.outdated && (byOtherStatus || f.all) {
+				return exitcode.Usagef("leave out one of them", "--outdated excludes --all, --free, --parked, --cancelled, --done and --reclaimable")
+			}
 			b, err := a.remote.Board(ctx)
 			if err != nil {
 				return err
@@ -76,6 +82,7 @@ raftboard claims 'claims/**' --all`,
 	c.Flags().BoolVar(&f.parked, "parked", false, "list only the parked items")
 	c.Flags().BoolVar(&f.cancelled, "cancelled", false, "list only the cancelled items")
 	c.Flags().BoolVar(&f.done, "done", false, "list only the finished items")
+	c.Flags().BoolVar(&f.outdated, "outdated", false, "list only the outdated items, which wait to be redone or accepted")
 	c.Flags().BoolVar(&f.all, "all", false, "list the items in every state, and count them")
 	a.console.LimitFlag(c, &f.limit, "limit", 1000, "list at most this many items")
 	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "refresh the list every second until interrupted")
@@ -95,9 +102,11 @@ func (f *claimsFlags) queries(pattern, me string) []*wirepb.LeasesQuery {
 	expired := base()
 	expired.Reclaimable, expired.ExpiringWithinMs = true, 0
 	switch {
-	case f.all:
-		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_HELD,
-			boardpb.LeaseState_LEASE_STATE_PARKED, boardpb.LeaseState_LEASE_STATE_DONE)}
+	case f.all, f.outdated:
+		q := base(boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_HELD,
+			boardpb.LeaseState_LEASE_STATE_PARKED, boardpb.LeaseState_LEASE_STATE_DONE)
+		q.Outdated = f.outdated
+		return []*wirepb.LeasesQuery{q}
 	case f.reclaimable:
 		return []*wirepb.LeasesQuery{expired}
 	case f.free:
@@ -115,12 +124,15 @@ func (f *claimsFlags) queries(pattern, me string) []*wirepb.LeasesQuery {
 
 // byStatus tells whether a flag replaces the default choice of statuses.
 func (f *claimsFlags) byStatus() bool {
-	return f.free || f.parked || f.cancelled || f.done || f.reclaimable || f.all
+	return f.free || f.parked || f.cancelled || f.done || f.reclaimable || f.outdated || f.all
 }
 
 // lists tells whether the flags ask for an item. The queries cannot separate parked items from cancelled ones, because
 // the board stores both in the same state.
 func (f *claimsFlags) lists(l *boardpb.Lease) bool {
+	if f.outdated { // a node of an earlier release ignores that filter
+		return lineage.IsOutdated(l)
+	}
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		return f.cancelled || f.all
@@ -213,7 +225,7 @@ func (l *claimList) addPage(page *wirepb.LeasesAnswer, read client.Read) (passed
 			passedOver = true
 			continue
 		}
-		l.counts[row.GetLease().Status().Word()]++
+		l.counts[marktext.StatusWord(row.GetLease())]++
 		l.more = l.rows == l.flags.limit
 		if l.more {
 			continue
@@ -316,6 +328,9 @@ func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern str
 	if len(found.GetRows()) > 0 {
 		a.console.Suggest("items that cannot land now: $count; {why $key} explains the first", found.Total, found.Rows[0].Key)
 	}
+	if outdated := answer.GetWithdrawn().GetOutdated() + answer.GetWithdrawn().GetOutdatedJobs(); outdated > 0 {
+		a.console.Warn("outdated items: %d; --outdated lists them", outdated)
+	}
 	if n.GetCancelled() > 0 {
 		a.console.Warn("cancelled items: %d; --cancelled lists them", n.Cancelled)
 	}
@@ -378,6 +393,9 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 			note = ""
 		}
 		note = strings.TrimSuffix(wait+"; "+note, "; ")
+	}
+	if standing := marktext.Standing(l); standing != "" {
+		word, note = render.Cell{Text: standing, Style: render.Warn}, marktext.Cause(l)
 	}
 	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
 		note = strings.TrimSuffix(fmt.Sprintf("priority %d; %s", p, note), "; ")
@@ -458,7 +476,11 @@ func blockedNote(row *wirepb.LeaseRow) string {
 	} else if l.GetAwaiting() {
 		after = "after " + board.SomeOf(l.GetAfter(), uint64(len(l.GetAfter())))
 	}
-	return attempttext.Join(needs, after)
+	var outdated string
+	if source := l.GetLineage().GetHeldUpBy(); source != "" {
+		outdated = "a result of " + source + " is outdated"
+	}
+	return attempttext.Join(needs, after, outdated)
 }
 
 // steeringNote says what a queue rule, an assignment, a time limit or a retry means for an item that has not ended.

@@ -259,7 +259,7 @@ func (f jobFiles) showProgress(doing string) (_ client.TransferOptions, stop fun
 // checkResult is for an item that the command has completed itself. It keeps output files that the result lacks.
 func (f jobFiles) checkResult(ctx context.Context) {
 	key := f.lease.Key()
-	page, _, err := f.lease.Loop().Board().ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: key, Keys: []string{key}}, client.ReadOptions{})
+	page, _, err := f.lease.Loop().Board().ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: key, Keys: []string{key}, Outdated: true}, client.ReadOptions{})
 	if len(page.GetItems()) == 0 {
 		f.keepLate(fmt.Sprintf("it is not known whether the result of %s has %s: %v", key, fileNames(job.ListOutputs(f.out, f.hidden)),
 			cmp.Or(err, errors.New("the item is no longer done"))))

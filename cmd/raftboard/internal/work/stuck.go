@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/internal/work/internal/repeats"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/keys/keyset"
 	"raftboard/internal/worker/diskname"
 )
@@ -45,10 +46,18 @@ func (d *workDisplay) listCauses(e *client.StuckError, parkedShown bool) string 
 // explainStuck names the items that keep a queue from finishing, and what to do about each kind of them.
 func (a *app) explainStuck(e *client.StuckError, causes string) error {
 	keys := map[boardpb.ItemStatus][]string{}
+	var outdated []*boardpb.Lease
 	for _, item := range e.Causes {
-		keys[item.Status()] = append(keys[item.Status()], item.GetKey())
+		if marktext.Standing(item) != "" {
+			outdated = append(outdated, item)
+		} else {
+			keys[item.Status()] = append(keys[item.Status()], item.GetKey())
+		}
 	}
 	var hints []string
+	if len(outdated) > 0 {
+		hints = append(hints, outdated[0].Key+" is outdated; "+a.console.Worded(marktext.Remedy(outdated[0])))
+	}
 	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
 	if len(parked) > 0 || e.Parked > 0 {
 		toRetry, toList := parkedHintTargets(e, parked)

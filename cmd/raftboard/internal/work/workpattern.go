@@ -73,7 +73,7 @@ func (a *app) noteUnusedPattern(ctx context.Context, b *client.Board, pattern st
 	if last.Queue == nil || itemsIn(last.Queue)+last.Done+last.Failed > 0 {
 		return
 	}
-	page, _, _ := b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: pattern, Limit: 1}, client.ReadOptions{}) // the note is true without it
+	page, _, _ := b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: pattern, Limit: 1, Outdated: true}, client.ReadOptions{}) // the note is true without it
 	note := a.console.Hint("note: no item matches $pattern, so the command never ran; {claims} lists the items", hint.Quote(pattern))
 	// The queue may have had items that were purged since. The board knows only bounds on their number. If there were
 	// certainly none, the note is printed even under --quiet. If there were certainly some, it is left out.

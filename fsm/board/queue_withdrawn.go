@@ -1,0 +1,86 @@
+package board
+
+import (
+	"cmp"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/marktext"
+	"raftboard/internal/fsm/lineage"
+)
+
+// This file tells readers which results no longer stand. lineage.Standing explains the kinds.
+
+// HandsOn tells whether an item, which may be nil, has a result that readers and jobs get. Below level 7 nobody can accept an
+// outdated result, so it is handed on with a warning.
+func HandsOn(b *state.Board, l *boardpb.Lease) bool {
+	return l.GetState() == done && (!b.AtLevel(state.Level7) || lineage.StandingOf(l) == lineage.Good)
+}
+
+// WithinScope returns l, or a copy that does not say which key beyond the reader's scope has made it outdated. The copy names the
+// item's own key there, and so keeps its standing. l may be nil.
+func WithinScope(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
+	source, _, _ := strings.Cut(strings.TrimPrefix(lineage.OutdatedBy(l), "kv:"), "@")
+	if source == "" || b.Scope().Covers(source) {
+		return l
+	}
+	l = proto.CloneOf(l)
+	l.Lineage.Gaps.OutdatedBy = l.Key
+	return l
+}
+
+// Withdrawn counts the items of a pattern whose results or saved work no longer stand.
+type Withdrawn struct {
+	Outdated, Invalidated   uint64 // done items
+	MootDone, MootCancelled uint64
+	OutdatedJobs            uint64           // unfinished items
+	Remedy                  *boardpb.Wording // for the outdated and invalidated ones; nil if there are none
+}
+
+// WithdrawnOf reads only the items that it counts. If the pattern is a key, the reader wants that very item, so it is never moot.
+func WithdrawnOf(b *state.Board, p state.Pattern) (w Withdrawn) {
+	if !b.AtLevel(state.Level7) {
+		return w
+	}
+	var outdated, invalidated *boardpb.Lease // the first of each
+	b.WithdrawnItems(p.Prefix(), func(key string, l *boardpb.Lease) bool {
+		switch standing := lineage.StandingOf(l); {
+		case !p.Match(key):
+		case standing == lineage.Invalidated:
+			w.Invalidated++
+			invalidated = cmp.Or(invalidated, l)
+		case standing == lineage.Outdated, standing == lineage.Moot && p.Literal():
+			w.Outdated++
+			outdated = cmp.Or(outdated, l)
+		case standing == lineage.Moot:
+			w.MootDone++
+		case lineage.IsOutdated(l):
+			w.OutdatedJobs++
+			outdated = cmp.Or(outdated, l)
+		case marktext.IsMoot(l) && !p.Literal():
+			w.MootCancelled++
+		}
+		return strings.HasPrefix(key, p.Prefix())
+	})
+	// An invalidated result goes first, because the outdated ones may be made from it.
+	if first := cmp.Or(invalidated, outdated); first != nil {
+		w.Remedy = marktext.Remedy(first)
+	}
+	if invalidated == nil && w.Outdated+w.OutdatedJobs > 1 {
+		w.Remedy = hint.New("to redo the outdated items: {retry-all-outdated $pattern}; to use them as they are: {accept-all $pattern}", p.String())
+	}
+	return w
+}
+
+// hasOutdatedItems tells whether some item of the board waits to be redone or accepted.
+func hasOutdatedItems(b *state.Board) (found bool) {
+	b.OutdatedItems("", func(string) bool {
+		found = true
+		return false
+	})
+	return found
+}

@@ -1,0 +1,17 @@
+package httpapi
+
+import (
+	"context"
+
+	"raftboard/client"
+	"raftboard/internal/format/jsonform"
+)
+
+func acceptItems(q *request, in *struct {
+	steeredItems
+	Reason string `json:"reason" doc:"Why the items are good enough."`
+}) (jsonform.Object, error) {
+	return in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
+		return q.board.Accept(ctx, items, in.Reason)
+	})
+}
