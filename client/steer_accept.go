@@ -12,6 +12,7 @@ func (b *Board) Accept(ctx context.Context, items Selection, reason string) (Ste
 	total, err := b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
 		return &boardpb.Command{Op: &boardpb.Command_EditItems{EditItems: &boardpb.EditItems{Items: s, Reason: reason, Accept: true}}}
 	})
+	total.Done = 0 // that counts the items for which an edit came too late
 	if err != nil {
 		return total, err
 	}

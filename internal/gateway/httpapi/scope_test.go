@@ -251,7 +251,7 @@ var postedReads = map[string][]string{
 }
 
 // writeRoutes is a constant: all other routes that are no GET.
-var writeRoutes = strings.Fields(`acceptMessages addCounts addNamespace addTrigger answerItem appendItem archiveMessages beginExecution cancelItems closeBoard
+var writeRoutes = strings.Fields(`acceptItems acceptMessages addCounts addNamespace addTrigger answerItem appendItem archiveMessages beginExecution cancelItems closeBoard
 	closeLoop compactBoard completeClaim completePhase createBoard createInvitation createToken definePhases deleteBoard
 	deleteKey dropWatermark editItems endMember failClaim finishBatch forgetLanes forkBoard importWatermarks invalidateRecord
 	keepFailedFiles lockPaths lockPhase markRead notePresent openLoop pauseSchedule postDigest postItems postMessage purgeItems
