@@ -41,15 +41,13 @@ def test_results_raise_if_more_items_are_to_come(board):
         list(board.results("claims/other/*"))
 
 
-def test_an_outdated_item_is_marked_and_withdrawn(board, caplog):
+def test_the_item_of_a_result_that_is_sent_back_is_withdrawn(board):
     finish(board, ASKS)
-    assert board.retry(ASKS, status="done").outdated == 1
-    finish(board, GRADES, lambda lease: lease.input_gaps.outdated_by)
-    (grade,) = board.results(GRADES, partial=True)
-    assert grade.result == grade.input_gaps.outdated_by == "claims/ask/1"
-    assert caplog.text.count("the input is outdated") == 2
-    for _ in range(2):
-        assert board.retry(ASKS, dependents=True, idempotency_key="once").withdrawn == 1
+    board.retry(ASKS, status="done")
+    assert board.counts(GRADES)["cancelled"] == 1
+    finish(board, ASKS)
+    finish(board, GRADES)
+    assert len(list(board.results(GRADES))) == 1
 
 
 def test_a_circle_of_reviews_ends(board):
