@@ -9,6 +9,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 )
@@ -116,7 +117,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		if lineage.StandingOf(l) != lineage.Good { // a later row has the command that suits it
 			rows[0].Wording = nil
 		}
-	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED && l.Lineage.GetLacksInput():
+	case marktext.LacksInput(l):
 		rows = append(rows, whyLacksInput(l))
 	case leaseinfo.IsParkedForRounds(l):
 		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "its result was sent back too often", Wording: hint.New("{retry $key}", key)})

@@ -123,7 +123,7 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 	case lineage.IsOutdated(cause):
 		return WhyRow{What: "stuck", About: "it cannot run while " + cause.Key + " is outdated; accept that as it is, or redo it",
 			Wording: hint.New("{retry-outdated $key}", cause.Key)}
-	case cause.State == parked && cause.Lineage.GetLacksInput() && !cause.Cancelled:
+	case marktext.LacksInput(cause):
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked for lack of input",
 			Wording: hint.New("{why $key}", cause.Key)}
 	case cause.Cancelled:

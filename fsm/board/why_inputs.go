@@ -64,6 +64,11 @@ func whyDoubtfulInput(b *state.Board, l *boardpb.Lease) []WhyRow {
 // whyOutdated says that an item's result or saved work no longer stands, and how to redo it. It goes only by the stored marks,
 // because an item that somebody has accepted is good, whatever it was made from.
 func whyOutdated(b *state.Board, l *boardpb.Lease) []WhyRow {
+	// The cause of an unfinished job's mark is in the record of its waits.
+	if by := b.JobWait(l.Key, "").GetOutdatedBy(); by != "" && l.Lineage.GetHeldUpBy() == l.Key {
+		l = state.CloneLease(l)
+		lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy = by })
+	}
 	l = WithinScope(b, l)
 	row := WhyRow{What: marktext.Standing(l), About: marktext.Cause(l)}
 	switch standing, source := lineage.StandingOf(l), lineage.Gaps(l).GetOutdatedBy(); {
@@ -94,8 +99,8 @@ func whyForgotten(b *state.Board, l *boardpb.Lease) []WhyRow {
 	return []WhyRow{{What: marktext.WhyForgot, About: "its job has gone back, and forgot these steps: " + SomeOf(names, job.ForgottenCount)}}
 }
 
-// whyLacksInput is the row of an item that the board has parked without a run.
+// whyLacksInput is the row of an item that the board has parked without a run. The board has written the reason, so it needs no quotes.
 func whyLacksInput(l *boardpb.Lease) WhyRow {
-	return WhyRow{What: "parked", Since: l.EndedWallMs, About: "it has not run, because it lacks input; restore that and retry it, or let it run without",
+	return WhyRow{What: "parked", Since: l.EndedWallMs, About: l.Reason + "; restore that and retry it, or let it run without",
 		Wording: hint.New("{accept $key}", l.Key)}
 }

@@ -55,7 +55,8 @@ func gather(ctx context.Context, h *harness.Host) (*evidence, error) {
 		return nil, err
 	}
 	e := &evidence{feed: h.Events(), verdicts: map[string][]verdict{}, cites: summary.GetEntry().GetCites()}
-	for item, err := range h.Board.Results(ctx, toVerify+"*", client.ReadOptions{}) {
+	// The verdict on the rumour is outdated, because the rumour has been invalidated since.
+	for item, err := range h.Board.ResultsWithOutdated(ctx, toVerify+"*", client.ReadOptions{}) {
 		var v verdict
 		if err == nil {
 			err = json.Unmarshal(item.GetResult(), &v)

@@ -35,7 +35,7 @@ def test_an_outdated_result_is_read_only_on_request(board):
 
 def test_an_accepted_result_is_good(board, caplog):
     caplog.clear()
-    assert board.accept("claims/*", reason="the same").changed == 1
+    assert board.accept_items("claims/*", reason="the same").changed == 1
     assert [row.result for row in board.results("claims/*")] == [10, 20]
     assert not caplog.text
 
@@ -64,6 +64,7 @@ def test_a_retry_from_a_step_keeps_the_steps_before_it(board):
 
     board.post("claims/steps", 1)
     for _ in range(2):
-        finish(board, job)
+        with pytest.raises(raftboard.Stuck):
+            finish(board, job)
         board.retry("claims/steps", from_step="second")
     assert ran == ["first", "second", "second"]

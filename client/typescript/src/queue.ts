@@ -30,7 +30,8 @@ function countAllDone(pattern: string, { counts, open, feeders, withdrawn }: Ans
   if (["awaited", "paused", "parked", "stuck"].some((kind) => feeders?.[kind])) lacks.push(feeders.note);
   if (!lacks.length) return counts.done - moot_done;
   const hint =
-    (!withOutdated && withdrawn?.remedy) || "pass waitMs to wait for those that can still run, or partial: true if the done ones are enough";
+    (!withOutdated && withdrawn?.remedy) ||
+    "pass waitMs to wait for those that can still run, or partial: true if the done ones are enough";
   throw failure("wrong_state", `not all items of ${pattern} are done: ${lacks.join(", ")}`, hint, { counts });
 }
 

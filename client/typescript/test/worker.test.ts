@@ -298,14 +298,13 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     const { attachment } = await board.request("POST", "uploads", { query: { ...query, resume }, body: large });
     await board.post("claims/b", 1, { needs: ["claims/a"], attachments: [attachment] });
     await board.post("claims/c", 1, { needs: ["claims/a"] });
-    await board.request("POST", "invalidate", { body: { ref: "claims/a@2", reason: "wrong" } });
     const relay = await startRelay(t, node, (route, nth) => route === "download" && (nth === 1 ? "damage" : nth === 4 && "lose"));
     const directories: string[] = [];
     const job = async (job: Job) => {
       directories.push(`${job.inputDir}`);
       if (job.key === "claims/b") assert.ok(readFileSync(`${job.inputDir}/d/large`).equals(Buffer.concat([large, large])));
       assert.deepEqual([readFileSync(`${job.inputDir}/needs/claims/a/n.txt`), await job.resultOf("claims/a")], [small, 7]);
-      assert.match(job.inputWarnings.join(), /invalidated/i);
+      assert.deepEqual(job.inputWarnings, []);
     };
     const { done, failed } = await (await connect({ ...options, url: relay.url })).work("claims/*", job, quickly);
     assert.deepEqual([done, failed, directories.map(existsSync)], [2, 1, [false, false]]);

@@ -55,6 +55,15 @@ func ofPlainKey(r refusal) bool {
 	return r.Key != "" && !strings.ContainsAny(r.Key, ":* ") && !ofFile(r)
 }
 
+// hasBetterHint tells whether a refusal with the code wrong_state comes with more than the advice to look at the key.
+func hasBetterHint(r refusal) bool {
+	switch r.Field {
+	case "full", "stored", "no_such_step", "lost_steps", "still_lacks":
+		return true
+	}
+	return false
+}
+
 func ofLoop(r refusal) bool { return r.Loop != "" && r.Key == "" }
 
 func ofBoard(r refusal) bool {

@@ -76,7 +76,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	o.AddSet("moot", marktext.IsMoot(l))
 	o.AddSet("incomplete", l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && marktext.IsIncomplete(l, l.GetLineage().GetGaps()))
 	o.AddSet("held_up_by", l.GetLineage().GetHeldUpBy())
-	o.AddSet("lacks_input", l.GetLineage().GetLacksInput())
+	o.AddSet("lacks_input", marktext.LacksInput(l))
 	o.AddSet("free_in_ms", row.GetFreeInMs())
 	o.AddSet("retries", retries(l.GetRetries()))
 	if l != nil && l.Priority != nil {

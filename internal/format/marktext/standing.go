@@ -42,6 +42,11 @@ func IsMoot(l *boardpb.Lease) bool {
 	return lineage.StandingOf(l) == lineage.Moot || l.GetCancelled() && l.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE
 }
 
+// LacksInput tells whether the board has parked an item without a run, because an input is gone or invalidated.
+func LacksInput(l *boardpb.Lease) bool {
+	return l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED && l.Lineage.GetLacksInput()
+}
+
 // Cause says why an item has a standing, without a full stop.
 func Cause(l *boardpb.Lease) string {
 	source := "a result"
@@ -61,8 +66,11 @@ func Cause(l *boardpb.Lease) string {
 	return "it was made from " + source + " that no longer stands"
 }
 
-// Remedy says what to do about an item that has a standing.
+// Remedy says what to do about an item that has a standing, or that is parked for lack of input.
 func Remedy(l *boardpb.Lease) *boardpb.Wording {
+	if LacksInput(l) {
+		return hint.New("restore its input and run {retry $key}, or let it run without: {accept $key}", l.Key)
+	}
 	switch lineage.StandingOf(l) {
 	case lineage.Invalidated:
 		return hint.New("to redo it: {retry-done $key}", l.Key)

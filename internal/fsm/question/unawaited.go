@@ -5,6 +5,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/lineage"
 )
 
 // The cases of WhyUnawaited, in Result.Field.
@@ -85,6 +86,9 @@ func (j askingJob) whyUnawaited(b *state.Board) *boardpb.Result {
 	}
 	r, advice := &boardpb.Result{}, hint.New("{why $key}", j.key)
 	switch {
+	case b.AtLevel(state.Level7) && lineage.IsOutdated(l):
+		r.Field, r.Message = fieldWaitOver, name+" is outdated, and uses a new answer only once somebody redoes it"
+		advice = hint.New("{retry-outdated $key}", j.key)
 	case !l.Pending() && (j.mayWaitAnew || !j.hasWaited):
 		r.Field, r.Message = fieldJobStopped, name+" is "+l.Status().Word()+", so it uses an answer only if somebody retries it afterwards"
 		advice = hint.New("{retry $key}", j.key)

@@ -35,7 +35,7 @@ func TestAnOutdatedResultIsWithheldAndItsCauseStaysInItsScope(t *testing.T) {
 			{200, "GET /results/claims/red/sum?outdated", `"standing":"outdated"`, true},
 			{200, "GET /queue?pattern=claims/red/*", `"withdrawn":{"outdated":1`, false},
 			{200, "GET /claims?pattern=claims/red/*&status=outdated", `"standing":"outdated"`, false},
-			{200, "GET /search?pattern=claims/red/*&status=outdated", `"standing":"outdated"`, true},
+			{200, "GET /search?pattern=claims/red/*&status=outdated", `"standing":"outdated"`, false},
 			{200, "GET /why/claims/red/sum", `"what":"outdated"`, false},
 		} {
 			body := red.call(read.status, read.line, "").body

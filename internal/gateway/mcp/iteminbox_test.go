@@ -53,7 +53,7 @@ func TestALeadIsToldOfOutdatedItemsAndRedoesThem(t *testing.T) {
 		lead.call("bb_post", args{"items": []args{{"key": "claims/a", "text": "t"}, {"key": "claims/b", "text": "t", "needs": []string{"claims/a"}}}}, "posted")
 		must(claimAsWorker(t, c, "claims/a").Complete(t.Context(), []byte("1"), ""))
 		running := claimAsWorker(t, c, "claims/b").Context()
-		lead.call("bb_steer", args{"action": "retry", "keys": "claims/a"}, `sent 1 item.*1 dependent: claims/b\.`)
+		lead.call("bb_steer", args{"action": "retry", "keys": "claims/a"}, `sent 1 item.*1 dependent outdated: claims/b\.`)
 		lead.call("bb_steer", args{"action": "retry", "keys": "claims/a", "dependents": true, "status": "parked"}, `.*sent back 1 dependent.*ended 1 lease`)
 		if time.Sleep(2 * time.Second); running.Err() == nil {
 			t.Error("the job of the dependent goes on")

@@ -44,7 +44,7 @@ func TestACircleOfReviewsEndsWheneverTheReviewerSendsBack(t *testing.T) {
 		sendBack()
 		h.workOn("claims/draft*")
 		h.call("bb_claims", args{"pattern": "claims/review-*", "wait": 1}, `.*3 triggers in a row`)
-		h.call("bb_claims", args{"pattern": "claims/review-*", "wait": 1}, `.*\[the input is outdated: a result of claims/draft`)
+		h.call("bb_claims", args{"pattern": "claims/review-*", "wait": 1}, `.*outdated: a trigger posted it for a record that was sent back`)
 		h.call("bb_steer", args{"action": "retry", "keys": "claims/draft", "dependents": true}, `.*It withdrew 3 items`)
 	})
 }

@@ -40,7 +40,7 @@ func (w *waiter) failureOf(item *wirepb.ItemResult) error {
 		}
 		return failure
 	case item.Status != boardpb.ItemStatus_ITEM_STATUS_DONE:
-		return w.setAside(item.Status, item.Reason)
+		return w.setAside(item)
 	case item.ResultWithheld:
 		return w.refusal(boardpb.Code_CODE_FORBIDDEN, "result", w.key+" is done, but your token does not reach its result in "+item.ResultRef,
 			hint.New("ask an operator for a token that covers that key"))
@@ -52,9 +52,10 @@ func (w *waiter) failureOf(item *wirepb.ItemResult) error {
 }
 
 // setAside is the error for an item that is parked or cancelled.
-func (w *waiter) setAside(status boardpb.ItemStatus, reason string) error {
+func (w *waiter) setAside(item *wirepb.ItemResult) error {
+	status, reason := item.Status, item.Reason
 	message := fmt.Sprintf("%s is %s: %s", w.key, status.Word(), cmp.Or(reason, noReason))
-	failure := w.refusal(boardpb.Code_CODE_WRONG_STATE, status.Word(), message, howToRetry(w.key, status))
+	failure := w.refusal(boardpb.Code_CODE_WRONG_STATE, status.Word(), message, cmp.Or(item.Remedy, howToRetry(w.key, status)))
 	failure.Result.Reason = reason
 	return failure
 }

@@ -129,6 +129,8 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 		if standing := marktext.Standing(l); standing != "" && !board.HandsOn(b, l) {
 			row.Standing, row.Reason, row.Remedy = standing, marktext.Cause(l), marktext.Remedy(l)
 			row.Gaps = withoutOutdatedBy(row.Gaps)
+		} else if marktext.LacksInput(l) {
+			row.Remedy = marktext.Remedy(l)
 		}
 		row.Moot = marktext.IsMoot(l)
 		switch {

@@ -244,7 +244,7 @@ class Board(Client):
     cancel = _call(AsyncBoard.cancel)
     retry = _call(AsyncBoard.retry)
     edit = _call(AsyncBoard.edit)
-    accept = _call(AsyncBoard.accept)
+    accept_items = _call(AsyncBoard.accept_items)
     pause_queue = _call(AsyncBoard.pause_queue)
     resume_queue = _call(AsyncBoard.resume_queue)
     limit_queue = _call(AsyncBoard.limit_queue)

@@ -40,7 +40,7 @@ def standing_hint(standing: str, items: str) -> str:
         return f"to redo it: `board.retry({items!r}, status='done')`, or `raftboard retry {word} --status done`"
     return (
         f"to redo what is outdated: `board.retry({items!r}, outdated=True)`, or `raftboard retry {word} --outdated`; "
-        f"to use it as it is: `board.accept({items!r})`, or `raftboard accept {word}`"
+        f"to use it as it is: `board.accept_items({items!r})`, or `raftboard accept {word}`"
     )
 
 

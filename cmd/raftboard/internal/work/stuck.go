@@ -65,6 +65,9 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 			"fix the cause, run {retry $key} (the poster or an operator may), and start work again; {claims-parked $pattern} lists the parked items",
 			toRetry, toList))
 	}
+	if i := slices.IndexFunc(e.Causes, marktext.LacksInput); i >= 0 {
+		hints = append(hints, a.console.Hint("to run $key without the input that it lacks: {accept $key}", e.Causes[i].Key))
+	}
 	if cancelled := keys[boardpb.ItemStatus_ITEM_STATUS_CANCELLED]; len(cancelled) > 0 {
 		key := "KEY" // not the worker's pattern, which would also match items that are meant to stay cancelled
 		if len(cancelled) == 1 {
