@@ -13,6 +13,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/lineage"
 )
 
 // The properties of a board on which everything is switched on. They hold from feature level 5 on.
@@ -180,7 +181,15 @@ func (o *lineageOracle) isOfRun(step *tracedItem, f *fact) bool {
 	return !slices.ContainsFunc(o.stepsDone[step.lease.After[0]], func(earlier *fact) bool { return earlier.doneAt < step.postedAt && f.doneAt < earlier.begunAt })
 }
 
+// mayBeMoot tells whether a trigger has posted an item for a record that was withdrawn, so that it may be nobody's input.
+func (o *lineageOracle) mayBeMoot(it *tracedItem) bool {
+	return it.lease.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE || o.board().AtLevel(state.Level7) && it.cause != nil && it.cause.outdated
+}
+
 func (o *lineageOracle) checkRemoval(it *tracedItem, byRetention bool) {
+	if o.mayBeMoot(it) {
+		return
+	}
 	for _, step := range o.itemsOf("claims/report/*") {
 		if step.lease.Pending() && inStage(step.lease.After[0], it.key) && o.isOfRun(step, it.attempt) {
 			o.want(!byRetention || o.crowded || !it.attempt.hasFile, sparesFiles, "%s went while %s waits", it.key, step.key)
@@ -191,7 +200,7 @@ func (o *lineageOracle) checkRemoval(it *tracedItem, byRetention bool) {
 func (o *lineageOracle) inputsOf(it *tracedItem) (inputs []*fact) {
 	for _, source := range slices.Concat(it.lease.Needs, it.lease.After) {
 		for _, other := range o.itemsOf(source) {
-			if other.is("done") {
+			if standing := lineage.StandingOf(other.lease); other.is("done") && standing != lineage.Moot && standing != lineage.Invalidated {
 				inputs = append(inputs, other.attempt)
 			}
 		}
@@ -211,14 +220,14 @@ func (o *lineageOracle) checkGrant(got *boardpb.Result) {
 		o.want(it.attempt.restsOn(func(f *fact) bool { return f.sentBack }), toldOfOutdated, "%s has sound inputs, and was granted with %v", it.key, gaps)
 	}
 	if len(it.lease.After) == 0 {
-		o.want(int(gaps.GetGone()) == len(it.lease.Needs)-len(o.inputsOf(it)), toldOfGone, "%s was granted with %v", it.key, gaps)
+		o.want(int(gaps.GetGone()+gaps.GetInvalidated()) == len(it.lease.Needs)-len(o.inputsOf(it)), toldOfGone, "%s was granted with %v", it.key, gaps)
 		return
 	}
 	stage := it.lease.After[0]
 	var ofRun, ever uint64
 	for _, f := range o.removed {
 		if inStage(stage, f.item.key) {
-			if ever++; o.isOfRun(it, f) {
+			if ever++; o.isOfRun(it, f) && !o.mayBeMoot(f.item) {
 				ofRun++
 			}
 		}
@@ -255,6 +264,9 @@ func (o *lineageOracle) feederOf(step *tracedItem) string {
 func (o *lineageOracle) checkWaiting() {
 	for _, step := range o.itemsOf("claims/report/*") {
 		stage := step.lease.After[0]
+		if step.lease.Lineage.GetHeldUpBy() != "" {
+			continue
+		}
 		if !step.is("ready", "blocked") || step.lease.Unmatched != 0 || slices.ContainsFunc(o.itemsOf(stage), func(it *tracedItem) bool { return it.lease.Pending() }) {
 			continue
 		}
@@ -267,7 +279,9 @@ func (o *lineageOracle) checkWaiting() {
 		}
 		p, _ := state.ParsePattern(stage)
 		n := board.CountFeeders(o.board(), max(step.lease.PostedPos, step.lease.Lineage.GetAfterPos()), step.key, p)
-		o.want(step.is("blocked") == (n.Awaited+o.board().OwedItems(p) > 0), awaitsFeeders, "a read counts %+v for %v", n, step.lease)
+		// A step waits for a feeder that is stuck behind an outdated result, and is then stuck too.
+		isBehindOutdated := n.Stuck > 0 && step.is("blocked") && o.board().AtLevel(state.Level7)
+		o.want(isBehindOutdated || step.is("blocked") == (n.Awaited+o.board().OwedItems(p) > 0), awaitsFeeders, "a read counts %+v for %v", n, step.lease)
 	}
 }
 
