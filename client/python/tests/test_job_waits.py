@@ -145,12 +145,13 @@ def test_only_the_person_who_was_asked_answers(board, connect, bob):
     assert (results, results.rows["claims/q"].by) == ({"claims/q": False}, "ann")
 
 
-def test_an_invalidated_result_gets_a_warning(board, caplog):
+def test_an_invalidated_result_fails_a_wait(board):
     board.post("claims/a", 1)
     board.work("claims/a", lambda lease: 2, until_empty=True)
     board.invalidate("claims/a@2", "wrong")
-    board.work(PARENT, lambda lease: lease.wait_for("a", "claims/a"), until_empty=True)
-    assert "the input claims/a@2 was invalidated by alice" in caplog.text
+    with pytest.raises(raftboard.Stuck):
+        board.work(PARENT, lambda lease: lease.wait_for("a", "claims/a"), until_empty=True)
+    assert "claims/a is invalidated" in state_of(board).reason
 
 
 def test_cancelling_names_the_children_or_takes_them_along(board, caplog):
@@ -540,10 +541,10 @@ def test_a_retry_mends_parallel_branches_that_store_steps(board, reworded, caplo
     board.retry("claims/*")
     board.work("claims/*", with_children(job), until_empty=True)
     assert state_of(board).result == [11, 3, 11, 5]
-    assert 'it stored while a wait lacked results, the last of which is "after claims/c3"' in caplog.text
+    assert "lacked results" not in caplog.text
 
 
-def test_a_result_warns_of_a_step_that_was_made_without_a_child(board, caplog):
+def test_a_retry_forgets_a_step_that_was_made_without_a_child(board):
     def job(lease):
         try:
             results, failure = lease.wait_for("parts", [key]), None
@@ -560,13 +561,6 @@ def test_a_result_warns_of_a_step_that_was_made_without_a_child(board, caplog):
             board.work(pattern, with_children(job), until_empty=True)
     board.edit(key, value=5)
     board.retry("claims/*")
-    board.work("claims/*", with_children(job), until_empty=True)
-    [row] = board.results(PARENT)
-    [warning] = row.result_warnings
-    assert row.result == [] and "may be incomplete" in warning and '"report"' in warning
-    assert warning in caplog.text
-
-    board.retry(PARENT, status="done")
     board.work("claims/*", with_children(job), until_empty=True)
     [row] = board.results(PARENT)
     assert row.result == [10] and not row.result_warnings

@@ -85,11 +85,12 @@ def test_every_value_comes_with_its_mark(board, bob):
     board.append("findings/b", "so", cites=["claims/a@1"])
     bob.invalidate("claims/a@1", "typo")
     assert board.news().invalidated == [{"ref": "claims/a@1", "by": "bob", "used_in": "findings/b@1"}]
+    board.accept_items("claims/a")  # The board has parked it for its input.
     with board.claim("claims/a") as lease:
         assert lease.input_warnings == ["the input claims/a@1 was invalidated by bob"]
         lease.complete("done")
     board.invalidate("claims/a@2", "follows")
-    (item,) = board.results("claims/*")
+    (item,) = board.results("claims/*", outdated=True)
     assert (item.input_mark.invalidated.reason, item.result_mark.ref) == ("typo", "claims/a@2")
     board.set("plan", 1)
     board.invalidate("plan@1", "old")

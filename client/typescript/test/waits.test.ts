@@ -353,16 +353,13 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     assert.deepEqual([result, attempts, relay.seen.wait], [{ "claims/a": 2 }, [1, 1], 4]);
   });
 
-  test("warns of an invalidated result, and parks a job that mistakes the results for something else", async () => {
-    const { warnings, reason } = await run(async (job, board) => {
+  test("parks a job that mistakes the results for something else", async () => {
+    const { reason } = await run(async (job, board) => {
       const results = await job.waitFor("w", await board.post("claims/a", { approved: true }, child));
-      await board.request("POST", "invalidate", { body: { ref: results.rows[0]?.result_ref, reason: "wrong" } });
-      await job.waitFor("again", "claims/a");
       assert.throws(() => (results as unknown as number[]).map(String), /Object.values/);
       return Boolean(results.approved);
     });
     assert.match(reason, /results\[key\].approved/);
-    assert.match(warnings.join(), /claims\/a is invalidated/);
   });
 
   for (const [mistake, parent, fix] of MISTAKES) {
