@@ -43,7 +43,7 @@ type Steered struct {
 	Unknown    uint64 // keys of Selection.Keys that are no items; a dry run does not count them
 	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, would wait for themselves, or have reached max_rounds
 	Done       uint64 // changed items that Edit found done: they keep their results, and run again only after a Retry
-	Outdated   uint64 // done, held and triggered items that keep a result which Retry sent back; see RetryOptions.Dependents
+	Outdated   uint64 // done, held and triggered items that used a result which Retry sent back; see RetryOptions.Outdated
 	Withdrawn  uint64 // items that triggers had posted for such a result, and that Retry cancelled
 
 	Children uint64 // children, and children of those, that Cancel withdrew too
@@ -109,6 +109,10 @@ type RetryOptions struct {
 	// ForgetSteps makes the items run all their steps again; see [Lease.Step]. If Selection.Statuses is empty, it also selects the
 	// items that wait in the queue.
 	ForgetSteps bool
+	// Outdated selects the outdated items instead of statuses. It also redoes the outdated items that those were made from.
+	Outdated bool
+	// FromStep makes the job of a single key forget the step or wait of this name, and all that came after it.
+	FromStep string
 }
 
 // Retry puts the selected parked items back into the queue with all their attempts, prerequisites first.
@@ -116,7 +120,8 @@ type RetryOptions struct {
 // It works as [Board.Cancel] does.
 func (b *Board) Retry(ctx context.Context, items Selection, opts RetryOptions) (Steered, error) {
 	total, err := b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
-		return &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: opts.Note, Dependents: opts.Dependents, ForgetSteps: opts.ForgetSteps}}}
+		return &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: opts.Note, Dependents: opts.Dependents,
+			ForgetSteps: opts.ForgetSteps, Outdated: opts.Outdated, FromStep: opts.FromStep}}}
 	})
 	if err != nil {
 		return total, err

@@ -2078,6 +2078,7 @@ export interface Answers {
     absent?: string[];
     header_note?: string;
     replayed?: boolean;
+    warning?: string;
   };
   /** POST /v1/boards/{board}/inbox/read */
   markRead: Result;

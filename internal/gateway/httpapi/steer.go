@@ -26,7 +26,7 @@ type steeredItems struct {
 	Status oneOrMore `json:"status" enum:"ready delayed blocked held parked cancelled done stalled retrying" doc:"Only items with one of these statuses. stalled and retrying are those of GET /search, and stand alone."`
 }
 
-// A steering is one of Board.Cancel, Board.Retry and Board.Edit with its options.
+// A steering is one of Board.Cancel, Board.Retry, Board.Edit and Board.Accept with its options.
 type steering func(context.Context, client.Selection) (client.Steered, error)
 
 func cancelItems(q *request, in *struct {
@@ -40,19 +40,22 @@ func cancelItems(q *request, in *struct {
 	})
 }
 
-// retryItems puts the items of a status back into the queue. If the request has none of status, dependents and
-// forget_steps, it merely ends delays.
+// retryItems puts the items of a status back into the queue. If the request has no status and none of the
+// other options but note, it merely ends delays.
 func retryItems(q *request, in *struct {
 	steeredItems
 	Note       string `json:"note" doc:"The next claimant is told this. It needs a status."`
 	Dependents bool   `json:"dependents,omitempty" doc:"Also redo the done and held items that used a result which is or was sent back. The default status is then parked."`
 	Afresh     bool   `json:"forget_steps,omitempty" doc:"Drop the stored steps of the items, so that they run all again. Without a status, this takes the parked items and those that wait."`
+	Outdated   bool   `json:"outdated,omitempty" doc:"Instead of a status: redo the outdated items, and the outdated ones that they were made from."`
+	FromStep   string `json:"from_step,omitempty" doc:"Make the job of one key forget the step or wait of this name, and all that came after it. It needs no status."`
 }) (jsonform.Object, error) {
-	if in.Dependents && !in.Afresh && in.Status == nil {
+	needsNoStatus := in.Afresh || in.Outdated || in.FromStep != ""
+	if in.Dependents && !needsNoStatus && in.Status == nil {
 		in.Status = oneOrMore{"parked"}
 	}
 	switch {
-	case in.Status == nil && in.Afresh: // forget_steps needs no status, so go on to the retry
+	case in.Status == nil && needsNoStatus:
 	case in.Status == nil && (in.Note != "" || in.Keys != nil):
 		return nil, badRequest("status", addStatus, "note and keys need a status")
 	case in.Status == nil:
@@ -61,9 +64,10 @@ func retryItems(q *request, in *struct {
 		return nil, badRequest("status", "use one of: parked, cancelled, done, delayed", "a retry cannot take stalled or retrying items")
 	}
 	o, err := in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
-		return q.board.Retry(ctx, items, client.RetryOptions{Note: in.Note, Dependents: in.Dependents, ForgetSteps: in.Afresh})
+		return q.board.Retry(ctx, items, client.RetryOptions{Note: in.Note, Dependents: in.Dependents, ForgetSteps: in.Afresh,
+			Outdated: in.Outdated, FromStep: in.FromStep})
 	})
-	if res := endedOtherwise(err); res != nil {
+	if res := endedOtherwise(err); res != nil && !in.Outdated {
 		res.Hint = fmt.Sprintf(`to retry it all the same, send "status":%q`, res.Field)
 		return nil, refuse(res)
 	}
@@ -150,8 +154,8 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 		o.Add("hint", `an item that is done keeps its result; to run it again, send its key to POST /items/retry with "status":"done"`)
 	}
 	if total.Outdated > 0 && !in.DryRun {
-		o.Add("hint", `the outdated items keep the old result; to redo them, or withdraw those that a trigger posted, send the same keys with "dependents":true and no status; `+
-			`a job that has waited for the result keeps it until you send its own key with "forget_steps":true`)
+		o.Add("hint", `the results of the outdated items are not handed on; to redo them, send their keys with "outdated":true and no status; `+
+			`to use them as they are, send their keys to POST /items/accept`)
 	}
 	o.AddSet("replayed", replayed)
 	return o, nil

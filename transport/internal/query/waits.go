@@ -13,6 +13,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/fsm/question"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -190,8 +191,10 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 		row.Status, row.By, row.ResultRef, row.Reason = recordedStatus(a), a.By, a.ResultRef, lackOf(a)
 	case !l.GetPosted():
 		row.Status = "missing"
-	case l.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE:
+	case board.HandsOn(b, l):
 		row.Status, row.By, row.ResultRef = "done", l.Owner, l.ResultRef
+	case marktext.Standing(l) != "":
+		row.Status, row.Reason = marktext.Standing(l), marktext.Cause(board.WithinScope(b, l))
 	default:
 		row.Status, row.Reason = l.Status().Word(), board.FailureOf(l)
 	}

@@ -1,4 +1,4 @@
-"""Cancelling, retrying and editing items."""
+"""Cancelling, retrying, editing and accepting items."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -62,10 +62,8 @@ def _warn_of_surprises(verb: str, selected: str, body: Object, answer: Object, s
     if answer.get("children_unknown"):
         log.warning("cancelling %s may leave children: list them with board.children(key)", selected)
     if steered.outdated:
-        redo = "to redo or withdraw them, call retry again with dependents=True and no status"
-        if body.get("dependents"):
-            redo = "they have waited for it; to start one afresh, retry it with forget_steps=True"
-        log.warning("%d items keep the old result (%s): %s", steered.outdated, steered.outdated_keys, redo)
+        redo = "redo them with board.retry(keys, outdated=True), or keep them with board.accept_items(keys)"
+        log.warning("the retry leaves %d items outdated (%s): %s", steered.outdated, steered.outdated_keys, redo)
     if not any((steered.left_alone, steered.changed, steered.dependents, steered.withdrawn, steered.children)):
         log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)
 
@@ -102,6 +100,8 @@ class SteeringCalls(Client):
         note: str = "",
         dependents: bool = False,
         forget_steps: bool = False,
+        outdated: bool = False,
+        from_step: str | None = None,
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> Steered:
@@ -111,11 +111,29 @@ class SteeringCalls(Client):
         items that used such an earlier result are redone too, whether this retry or a former one has withdrawn it.
         With `forget_steps`, the items start afresh instead of resuming after their stored steps. If you also pass
         `status=None`, the items that wait in the queue start afresh too. See `cancel` for the rest.
+
+        `outdated` selects the outdated items instead of a status, and also redoes the outdated ones that they were
+        made from. `from_step` makes the job of one key forget the step or wait of that name, and all that came after.
         """
-        if status is None and not forget_steps:
+        if from_step == "":
+            raise ValueError("from_step is empty: give the name of a step, or leave it out")
+        if outdated and status == "parked":  # The default is no choice of the caller's.
+            status = None
+        if status is None and not (forget_steps or outdated or from_step):
             status = "parked"  # Without a status, the route only ends delays.
         body = given(note=note or None, dependents=dependents or None, forget_steps=forget_steps or None)
+        body |= given(outdated=outdated or None, from_step=from_step)
         return await self._steer("retry", items, status, dry_run, idempotency_key, body)
+
+    async def accept_items(
+        self, items: str | Sequence[str], *, reason: str = "", dry_run: bool = False, idempotency_key: str | None = None
+    ) -> Steered:
+        """Make outdated items count as good, so that their results are handed on as they are.
+
+        It also lets an item run that the board has parked because an input is gone or invalidated.
+        See `cancel` for the rest.
+        """
+        return await self._steer("accept", items, None, dry_run, idempotency_key, given(reason=reason or None))
 
     async def edit(
         self,

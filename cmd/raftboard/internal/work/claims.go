@@ -22,7 +22,6 @@ import (
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/lineage"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
@@ -131,7 +130,7 @@ func (f *claimsFlags) byStatus() bool {
 // the board stores both in the same state.
 func (f *claimsFlags) lists(l *boardpb.Lease) bool {
 	if f.outdated { // a node of an earlier release ignores that filter
-		return lineage.IsOutdated(l)
+		return marktext.Standing(l) == marktext.WordOutdated && !marktext.IsMoot(l)
 	}
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
