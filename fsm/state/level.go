@@ -244,7 +244,6 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"CancelItems":      4,
 	"Command":          220,
 	"EditItems":        10,
-	"Enqueue":          8,
 	"FollowUp":         15,
 	"InputGaps":        7,
 	"Item":             14,
@@ -259,6 +258,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"SnapshotRecord":   95,
 	"Spending":         16,
 	"Tally":            19,
+	"WaitFor":          8,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
