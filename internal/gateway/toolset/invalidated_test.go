@@ -21,13 +21,14 @@ func TestAClaimWarnsOfAnInvalidatedCause(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
 		b := bob.Client.Board("")
-		must(b.AddTrigger(t.Context(), &boardpb.TriggerAdd{Name: "check", On: "findings/*", Post: "claims/check-"}))
+		must(b.AddTrigger(t.Context(), &boardpb.TriggerAdd{Name: "check", On: "findings/*", Post: "claims/check-",
+			Event: boardpb.TriggerEvent_TRIGGER_EVENT_INVALIDATED}))
 		bob.find("findings/a", "wrong")
 		must(b.Invalidate(t.Context(), "findings/a@1", hostileText))
-		const warning = `>\nWarning: the input claims/check-2@1 rests on invalidated findings/a@1`
+		const warning = `>\nWarning: the input claims/check-3@1 rests on invalidated findings/a@1`
 		item := must(lease.Parse(ann.call("ok", aLease+`.*`+warning, `bb_claim {"next":"claims/*"}`)))
 		ann.hearsNothing()
-		bob.call("ok", `rests on invalidated findings/a@1`, `bb_claims {"keys":["claims/check-2"]}`)
+		bob.call("ok", `rests on invalidated findings/a@1`, `bb_claims {"keys":["claims/check-3"]}`)
 		ann.Item = &item
 		ann.call("ok", warning, `bb_claim {}`)
 	})
