@@ -87,16 +87,24 @@ type Result[T any] struct {
 	Key, Ref, Worker string
 
 	Value    T
-	Warnings []string // set if the result is invalidated, or was made from partial or outdated input, or from doubtful steps
+	Warnings []string // set if the result is incomplete or has a Standing, or was made from doubtful steps
+
+	Incomplete bool   // it was made without some of its input, or from a result that was
+	Standing   string // "outdated" or "invalidated"; only ResultsWithOutdated yields such a result
 
 	RepeatedStep string // a step's name that its job used twice, so the value may be wrong; Results also logs that with slog
 }
 
-// Results yields the items of a key or pattern, in the order of their keys. If some are not done or still to come, it yields only
+// Results yields the items of a key or pattern, in the order of their keys. If some are not done, outdated or still to come, it yields only
 // [client.ErrPartial]. To wait for them first, call b.Client().WaitForQueue. A result that is gone or does not fit T comes with an error,
 // after which you may go on.
 func Results[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Result[T], error] {
 	return decodeResults[T](ctx, b, pattern, b.board.Results(ctx, pattern, client.ReadOptions{}))
+}
+
+// ResultsWithOutdated is Results, but also yields the results that are outdated or invalidated.
+func ResultsWithOutdated[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Result[T], error] {
+	return decodeResults[T](ctx, b, pattern, b.board.ResultsWithOutdated(ctx, pattern, client.ReadOptions{}))
 }
 
 // PartialResults is Results for the items that are done so far. It leaves out the others.
@@ -112,7 +120,7 @@ func decodeResults[T any](ctx context.Context, b *Board, pattern string, items i
 				notes.Marks = append(notes.Marks, mark)
 			}
 			r := Result[T]{Key: item.GetKey(), Ref: item.GetResultRef(), Worker: item.GetWorker(), Warnings: marktext.InputWarnings(notes)}
-			r.RepeatedStep = item.GetRepeatedStep()
+			r.RepeatedStep, r.Standing, r.Incomplete = item.GetRepeatedStep(), item.GetStanding(), marktext.IsIncomplete(item, item.GetGaps())
 			for _, warning := range marktext.ResultWarnings(item) {
 				warning += b.onThisBoard(" with raftboard retry " + r.Key + " --status done --forget-steps")
 				r.Warnings = append(r.Warnings, warning)

@@ -70,12 +70,15 @@ func whyAwaited(b *state.Board, a *boardpb.Awaited) WhyRow {
 	case l.Assignee != "" && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY:
 		return WhyRow{What: "awaits", Who: cmp.Or(a.Assignee, l.Assignee), About: a.Item + " has no answer yet", Wording: hint.New("{why $key}", a.Item)}
 	}
-	return WhyRow{What: "awaits", Who: l.Owner, About: a.Item + " is " + l.Status().Word(), Wording: hint.New("{why $key}", a.Item)}
+	return WhyRow{What: "awaits", Who: l.Owner, About: a.Item + " is " + marktext.StatusWord(l), Wording: hint.New("{why $key}", a.Item)}
 }
 
 // whyAnswers looks at the earlier waits of a job. It names the items that must be retried or finished before a retry of the job
-// can help. It also names the items whose results were sent back, while a wait still keeps those results.
+// can help. Below level 7, it also names the items whose results were sent back, while a wait still keeps those results.
 func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
+	if l.State == done { // its waits are kept only in case it is redone
+		return nil
+	}
 	b.JobWaits(l.Key, "", func(w *boardpb.JobWait) bool {
 		if w.Name == l.Wait {
 			return true
@@ -119,7 +122,8 @@ func (w earlierWait) whyItem(b *state.Board, a *boardpb.Awaited) (row WhyRow, ok
 	if w.keepsAnswer {
 		advice = ", and the job has gone on without it; to wait for it anew, retry that first"
 	}
-	wasSentBack := a.ResultRef != "" && a.ResultRef != item.GetResultRef()
+	// From level 7 on, the board marks the job as outdated instead.
+	wasSentBack := !b.AtLevel(state.Level7) && a.ResultRef != "" && a.ResultRef != item.GetResultRef()
 	switch {
 	case w.keepsAnswer && wasSentBack:
 		return whyOldResult(w.job, a), true
@@ -139,7 +143,8 @@ func (w earlierWait) whyItem(b *state.Board, a *boardpb.Awaited) (row WhyRow, ok
 func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	// The record without a name is about the job as a whole.
 	job := b.JobWait(l.Key, "")
-	if job == nil || l.State == held || l.Cancelled {
+	mayRunAgain := l.State == free || l.State == parked && !l.Cancelled
+	if job == nil || !mayRunAgain {
 		return nil
 	}
 	afresh := hint.New("{retry-afresh $key}", l.Key)
@@ -151,8 +156,8 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			return true
 		}
 		beginsAgain := w.Mended && leaseinfo.MayBeginAnew(w)
-		// GoneOnAt is set if the job has continued after this wait failed. The wait begins again, but all work since then stays.
-		if beginsAgain && w.GoneOnAt > 0 {
+		// GoneOnAt is set if the job has continued after this wait failed. Below level 7, all work since then stays.
+		if beginsAgain && w.GoneOnAt > 0 && !b.AtLevel(state.Level7) {
 			keptWork = job.NewestWork
 		}
 		// Of the waits that will give the same answer again, only the first gets a row.
@@ -214,7 +219,8 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		}
 		rows = append(rows, WhyRow{What: "children", About: about, Wording: hint.New("{waits $key}", l.Key)})
 	}
-	parents := question.Parents(b, l.Key)
+	// A job that is done keeps its records of this item, but they no longer keep the result.
+	parents := slices.DeleteFunc(question.Parents(b, l.Key), func(key string) bool { return b.Lease(key).GetState() == done })
 	if len(parents) > 0 {
 		rows = append(rows, WhyRow{What: "parent", About: "its result is kept for the job of " + strings.Join(parents, ", "), Wording: hint.New("{why $key}", parents[0])})
 	}

@@ -185,6 +185,11 @@ func (b *board) followLineage(key string, old, l *boardpb.Lease) {
 	} else if was && !is {
 		b.lineage.outdated.remove(key, "")
 	}
+	if was, is := isMootOrInvalidated(old), isMootOrInvalidated(l); is && !was {
+		b.lineage.outdated.add(key, notToBeRedone)
+	} else if was && !is {
+		b.lineage.outdated.remove(key, notToBeRedone)
+	}
 	b.countUnfinished(old, -1)
 	b.countUnfinished(l, +1)
 	if !slices.Equal(old.GetAfter(), l.GetAfter()) {
@@ -213,7 +218,15 @@ func (b *board) countUnfinished(l *boardpb.Lease, sign int) {
 // OutdatedItems calls each for the keys with a prefix whose items wait to be redone or accepted, in order. It shows the newest
 // state, even on a Board of an earlier rev.
 func (b *Board) OutdatedItems(prefix string, each func(key string) bool) {
-	eachPair(treesOf(b).outdated, prefix, func(key, _ string) bool { return each(key) })
+	eachPair(treesOf(b).outdated, prefix, func(key, kind string) bool { return kind == notToBeRedone || each(key) })
+}
+
+// notToBeRedone marks the moot and invalidated items in the index of outdated ones. Only WithdrawnItems lists them.
+const notToBeRedone = "-"
+
+func isMootOrInvalidated(l *boardpb.Lease) bool {
+	withdrawn := l.GetLineage().GetWithdrawn()
+	return withdrawn == boardpb.Lineage_WITHDRAWN_CAUSE || withdrawn == boardpb.Lineage_WITHDRAWN_RESULT
 }
 
 // ItemsOf calls each for the items that a source stands for, in the order of their keys, starting at from. user is the item that

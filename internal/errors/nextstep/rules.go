@@ -238,7 +238,7 @@ var rules = []rule{
 		shell: "delete them first, or keep their namespace in the table; {board-settings --remove PATTERN} removes a namespace with its keys"},
 	{after: "wrong_state", when: field("max_rounds"), step: "leave_it", tool: "Leave it parked, and tell your user what is still wrong with its result"},
 	{after: "wrong_state", when: field("needed_result"), step: "leave_it", tool: "Leave it until those items are done; to see them, call {bb_claims}"},
-	{after: "wrong_state", when: func(r refusal) bool { return ofPlainKey(r) && r.Field != "full" && r.Field != "stored" }, step: "look",
+	{after: "wrong_state", when: func(r refusal) bool { return ofPlainKey(r) && !hasBetterHint(r) }, step: "look",
 		shell: "{why $key} shows its state"},
 	{after: "compacted", when: verb("watch"), step: "look", shell: "--from snapshot shows what is there now, and then every change"},
 	{after: "not_found wrong_state compacted reset limit_schema not_initialized watermark_regression present_set_overflow digest_regressed",

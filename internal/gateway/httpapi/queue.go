@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/triggertext"
 	"raftboard/internal/keys/subkey"
@@ -20,27 +21,29 @@ func queueRoutes() group {
 	const steered = "outcome changed:int dependents?:int held?:int forbidden?:int skipped?:int dry_run?:bool replayed?:bool"
 	const files = " attachments?:[Attachment] input_attachments?:[Attachment] input_ref?"
 	const marks = " input_mark?:MarkedRef result_mark?:MarkedRef input_warnings?:[string] input_gaps?:InputGaps" +
-		" repeated_step? result_warnings?:[string]"
+		" standing? moot?:bool incomplete?:bool repeated_step? result_warnings?:[string]"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
 			handler: handle(postAndAwait), answer: "...AwaitedResult ...Result rows:int posted:int existing:int different:int restored?:int keys?:[string]"},
 		{method: "POST", path: onBoard + "/items/release", id: "releaseItems", summary: "Take items from their holders",
 			handler: handle(releaseItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the items of a status back into the queue; without a status, end delays",
-			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string] withdrawn?:int"},
+			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string] withdrawn?:int hint?"},
 		{method: "POST", path: onBoard + "/items/cancel", id: "cancelItems", summary: "Withdraw unfinished items, and stop their holders",
 			handler: handle(cancelItems), answer: steered + " children?:int children_left?:int children_left_keys?:[string] children_unknown?:bool"},
 		{method: "POST", path: onBoard + "/items/edit", id: "editItems", summary: "Change items that nobody holds",
 			handler: handle(editItems), answer: steered + " done?:int hint?"},
+		{method: "POST", path: onBoard + "/items/accept", id: "acceptItems", summary: "Use outdated results as they are, and let items run that lack input",
+			handler: handle(acceptItems), answer: steered},
 		{method: "GET", path: onBoard + "/queues", id: "listQueueRules", summary: "List the rules of queues, with the counts of their items",
 			handler: handle(listRules), answer: "rev:int rules:[Rule]"},
 		{method: "POST", path: onBoard + "/queues", id: "setQueueRule", summary: "Pause, resume, limit, open or finish a queue",
 			handler: handle(setRule), answer: "outcome changed:int replayed?:bool rules?:[Rule]"},
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
-			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int stranded?:Stranded rules?:[Rule] sums?:{number} owed?:int feeders?:Feeders"},
+			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int stranded?:Stranded rules?:[Rule] sums?:{number} owed?:int feeders?:Feeders withdrawn?:Withdrawn"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results; all_done on the first page says whether all are",
 			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool" +
-				" all_done?:bool counts?:Counts owed?:int feeders?:Feeders note?"},
+				" all_done?:bool counts?:Counts owed?:int feeders?:Feeders withdrawn?:Withdrawn note?"},
 		{method: "GET", path: onBoard + "/results/{key...}", id: "getResult", summary: "Wait for the result of one item",
 			handler: handle(getResult), answer: "...ItemResult warnings?:[string]"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
@@ -51,6 +54,7 @@ func queueRoutes() group {
 		"SharedBudget":   "name",
 		"QueueBudget":    "text name limit:number per_ms?:int spent:number reserved:number stops:bool unreported:int by_operator:bool since:time per_job?:number reported?:number estimated?:number unreported_lost?:int",
 		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",
+		"Withdrawn":      "outdated:int invalidated:int moot_done:int moot_cancelled:int outdated_jobs:int remedy?",
 		"Stranded":       "items:int needs key?",
 		"Rate":           "count:int per_ms:int",
 		"AwaitedResult":  "input?:any result?:any worker? done_at?:time work_ms?:int input_gone?:bool landing?:Landing sums?:{number} warnings?:[string]" + files + marks,
@@ -198,21 +202,20 @@ func getQueue(q *request, in *struct {
 func listResults(q *request, in *struct {
 	queuePattern
 	itemPage
-	Unfinished bool    `query:"unfinished" doc:"Also list the items that are not done, in the member unfinished."`
+	Unfinished bool    `query:"unfinished" doc:"Also list the items that are not done, outdated or invalidated, in the member unfinished."`
+	Outdated   bool    `query:"outdated" doc:"List outdated and invalidated results among the others, each with its standing."`
 	WaitMs     *millis `query:"wait_ms" doc:"First wait until no item, nor one that feeds it through a trigger, can end by itself and the queue is not open; at most 600,000."`
 }) (jsonform.Object, error) {
-	ended, err := q.awaitResults(in.Pattern, in.WaitMs)
-	if err != nil {
-		return nil, err
-	}
+	queue, err := q.awaitResults(in.Pattern, in.WaitMs)
 	// The first page says whether the listing will have every item. The count comes before the read, because a later one would
 	// miss the items that finish behind a page that has been read.
 	if in.WaitMs == nil && in.After == "" {
-		if ended, err = q.countResults(in.Pattern, in.Unfinished, q.readOptions(in.reading)); err != nil {
-			return nil, err
-		}
+		queue, _, err = q.board.QueueWithFeeders(q.ctx, in.Pattern, 0, q.readOptions(in.reading))
 	}
-	query := &wirepb.ResultsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After, Unfinished: in.Unfinished}
+	if err != nil {
+		return nil, err
+	}
+	query := &wirepb.ResultsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After, Unfinished: in.Unfinished, Outdated: in.Outdated}
 	page, read, err := q.board.ResultsPage(q.ctx, query, q.readOptions(in.reading))
 	if err != nil {
 		return nil, err
@@ -234,30 +237,31 @@ func listResults(q *request, in *struct {
 		o.Add("unfinished", jsonform.Each(unfinished, jsonform.ItemWithStatus))
 	}
 	o.AddSet("next", page.Next)
-	return slices.Concat(o, jsonform.Removed(page.Removed), ended), nil
+	return slices.Concat(o, jsonform.Removed(page.Removed), completeness(queue, query, in.WaitMs != nil)), nil
 }
 
-// countResults returns the members that keep a part of the results from looking like all of them.
-func (q *request) countResults(pattern string, listsUnfinished bool, opts client.ReadOptions) (jsonform.Object, error) {
-	queue, _, err := q.board.QueueWithFeeders(q.ctx, pattern, 0, opts)
-	if err != nil {
-		return nil, err
+// completeness returns the members that keep a part of the results from looking like all of them. There are none if queue is nil.
+func completeness(queue *wirepb.QueueAnswer, query *wirepb.ResultsQuery, hasWaited bool) jsonform.Object {
+	if queue == nil {
+		return nil
 	}
-	total, statuses := jsonform.Unfinished(queue.GetCounts())
-	o := completeness(queue)
-	if total > 0 && !listsUnfinished {
+	withdrawn := jsonform.Withdrawn(queue)
+	if query.Outdated {
+		queue = queue.WithOutdated()
+	}
+	lacking, statuses := queue.Lacking()
+	toCome := triggertext.ToCome(queue)
+	o := slices.Concat(jsonform.Obj("all_done", lacking == 0 && toCome == "", "counts", jsonform.Counts(queue.Counts)), jsonform.StillToPost(queue), withdrawn)
+	switch remedy := queue.Withdrawn.GetRemedy(); {
+	case remedy != nil:
+		o.Add("note", "some items have no good result ("+statuses+"); "+hint.HTTP(remedy))
+	case hasWaited:
+	case lacking > 0 && !query.Unfinished:
 		o.Add("note", "some items are not done ("+statuses+"); the parameter wait_ms=60000 waits for them, and unfinished lists them")
-	} else {
-		o.AddSet("note", triggertext.ToCome(queue))
+	default:
+		o.AddSet("note", toCome)
 	}
-	return o, nil
-}
-
-// completeness says whether the done items are all that a queue has and will get.
-func completeness(queue *wirepb.QueueAnswer) jsonform.Object {
-	unfinished, _ := jsonform.Unfinished(queue.GetCounts())
-	allDone := unfinished == 0 && triggertext.ToCome(queue) == ""
-	return append(jsonform.Obj("all_done", allDone, "counts", jsonform.Counts(queue.Counts)), jsonform.StillToPost(queue)...)
+	return o
 }
 
 // purgeItems purges in several commands, whose idempotency keys are derived from the caller's.

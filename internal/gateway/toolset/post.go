@@ -156,7 +156,7 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 	}
 	for _, key := range keys {
 		if old := found[key]; old != nil {
-			existing = append(existing, key+" ("+old.Status.Word()+")")
+			existing = append(existing, key+" ("+old.StatusWord()+")")
 		}
 	}
 	return existing, concurrent.Each(len(items), a.atOnce(), func(i int) error {
@@ -169,7 +169,7 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 			return err
 		}
 		return &client.ItemError{Index: i, Err: &client.Error{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT,
-			Field: "posted", Key: old.Key, Message: fmt.Sprintf("%s exists with %s, and is %s", old.Key, other, old.Status.Word())}}}
+			Field: "posted", Key: old.Key, Message: fmt.Sprintf("%s exists with %s, and is %s", old.Key, other, old.StatusWord())}}}
 	})
 }
 
