@@ -127,3 +127,15 @@ func TestAResultThatCitesAnInvalidatedRecordIsOutdated(t *testing.T) {
 		r.wantStanding("claims/sum", lineage.Outdated)
 	}
 }
+
+func TestAnAcceptedSumIsOutdatedWhenItsPartIsSentBackAgain(t *testing.T) {
+	r := beforeSum(t, 0, `needs: "claims/part/0"`)
+	r.finishItem("claims/sum")
+	for range 2 {
+		r.outside("reopen claims/part/0")
+		r.wantStanding("claims/sum", lineage.Outdated)
+		r.finishItem("claims/part/0")
+		r.outside(`op edit_items {items {pattern: "claims/sum"} accept: true}`)
+		r.wantStanding("claims/sum", lineage.Good)
+	}
+}

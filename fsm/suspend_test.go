@@ -390,11 +390,11 @@ func TestARetryNamesAJobThatHasTheOldResultOrRedoesIt(t *testing.T) {
 			return r.apply(c).Tally
 		}
 		tally := retryFromOutside(`items {pattern: "claims/c1" statuses: ITEM_STATUS_DONE}`)
-		if !slices.Equal(tally.OutdatedKeys, []string{"claims/p"}) {
-			t.Error(tally)
+		// A sleeping job has stored nothing since, so it goes back by itself.
+		if slices.Equal(tally.OutdatedKeys, []string{"claims/p"}) == (then == "sleeps") {
+			t.Error(then, tally)
 		}
 		r.finishItem("claims/c1")
-		// A sleeping job has stored nothing since, so it has gone back by itself.
 		tally = retryFromOutside(`items {pattern: "claims/c1"} dependents: true`)
 		if isRedone := tally.Dependents == 1; isRedone != (then == "runs") || tally.Outdated != 0 {
 			t.Error(then, tally)

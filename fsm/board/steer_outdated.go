@@ -28,10 +28,10 @@ func explainOutdated(r *boardpb.Result) (message, hint string) {
 			"look up the name in its steps and waits, or start it afresh: {retry-afresh $key}"
 	case FieldLostSteps:
 		return fmt.Sprintf("%s cannot go on from its steps, because an item that it had waited for was removed", r.Key),
-			"accept its result, or run it and all its children again: {retry-done $key}"
+			"keep its result: {accept $key}; or run it and all its children again: {retry-done $key}"
 	case fieldStillLacks:
 		return fmt.Sprintf("%s would not run, because its input is still removed, sent back or invalidated", r.Key),
-			"accept the item to run it with the inputs that it has now; {why $key} says what it lacks"
+			"run it with the inputs that it has now: {accept $key}"
 	}
 	return explainQueue(r)
 }

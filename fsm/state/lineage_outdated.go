@@ -288,7 +288,9 @@ func (x *Txn) lacksOutdatedMark(user *boardpb.Lease, source lineage.Source, made
 		return false
 	}
 	beganAfterResult := !leaseinfo.SinceGrant(user, made.GetEndedWallMs(), made.GetEndedTMs())
-	return beganAfterResult && (source.IsPattern() || x.itemOf(user, source) != nil)
+	// Whoever accepts a result takes it for one that was made from the present results of its sources.
+	wasAccepted := isDone(user) && user.Lineage.GetAcceptedRev() > lineage.StatusRev(user)
+	return (beganAfterResult || wasAccepted) && (source.IsPattern() || x.itemOf(user, source) != nil)
 }
 
 // markOutdated marks user as outdated by the source named by. It leaves the item's rev as it is, because retention and the

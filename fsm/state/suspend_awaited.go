@@ -264,8 +264,8 @@ func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, limit int, each
 	x.eachWaitFor(l.Key, "", func(_ string, w *boardpb.JobWait) bool {
 		if w != nil && leaseinfo.KeepsAnswer(w) {
 			a := x.Awaited(w.Key, w.Name, l.Key)
-			isKept := a.GetWithdrawn() && !w.Outdated
-			if ref := a.GetResultRef(); ref != "" && !isKept && (goesBack || ref != l.ResultRef) {
+			needsNothing := a.GetWithdrawn() && !w.Outdated || x.goesBackByItself(w)
+			if ref := a.GetResultRef(); ref != "" && !needsNothing && (goesBack || ref != l.ResultRef) {
 				each(x.Lease(w.Key))
 			}
 		}

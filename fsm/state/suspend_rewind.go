@@ -84,6 +84,14 @@ func (x *Txn) wouldLoseWork(job *boardpb.JobWait) bool {
 	return first != cut{} && hasWorkFrom(job, first)
 }
 
+// goesBackByItself tells whether the job of a finished wait would lose nothing if a result in that wait were withdrawn.
+func (x *Txn) goesBackByItself(w *boardpb.JobWait) bool {
+	if handsOnAnyResult(x) {
+		return false
+	}
+	return w.AnsweredGeneration == 0 || isQueued(x.Lease(w.Key)) && !hasWorkFrom(x.JobWait(w.Key, ""), cutAtAnswer(w))
+}
+
 // AskRedo lets a job go back to its first outdated wait as soon as its item is in the queue. It does nothing if no wait is
 // outdated, or if the job cannot go on from its steps. A done job then starts afresh.
 func (x *Txn) AskRedo(key string) {
@@ -134,6 +142,9 @@ func (x *Txn) HasStepOrAnswer(key, name string) bool {
 // put the item into the queue.
 func (x *Txn) RewindTo(key, name string) {
 	if step, isStep := lookup(x, jobStepTable, jobStepID(key, name)); isStep {
+		if x.JobWait(key, "") == nil { // the names of the forgotten steps need that record
+			x.putJobWait(&boardpb.JobWait{Key: strings.Clone(key), Generation: step.Generation, Rev: step.Rev, InputsRev: step.InputsRev})
+		}
 		at := cutAt(step.Pos, step.Rev)
 		// A step is stored after the children that it has posted.
 		x.eachAwaited(key, "", "", "", func(mark *boardpb.Awaited) bool {
