@@ -11,7 +11,6 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // claimAll returns the completions of the items, which it has claimed.
@@ -81,19 +80,10 @@ func BenchmarkLineage(b *testing.B) {
 			return one(r, line)
 		}
 	}
-	// sumOf returns a done sum of n parts. It comes after them, or is a job that has waited for them.
 	sumOf := func(b *testing.B, n int, waits bool) *queueRig {
 		r := pipelineAt(b, MaxLevel, 0, roomy)
 		r.finishAll(r.postMany(n, &boardpb.Item{Key: "claims/part/%d"}))
-		if waits {
-			r.must("enqueue claims/p 1")
-			for over := false; !over; r.settle() {
-				r.must("claim claims/p")
-				over = r.must(`op wait_for {%s name: "w" items: "claims/part/*"}`, r.leaseOfParent()).Field == leaseinfo.FieldOver
-			}
-		} else {
-			r.postStep("claims/p", "claims/part/*")
-		}
+		r.postSumOfParts(waits)
 		return r
 	}
 	onePart := func(n int, waits bool, lines ...string) func(*testing.B) (*queueRig, []*boardpb.Command) {

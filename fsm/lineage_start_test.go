@@ -6,6 +6,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 )
 
@@ -137,5 +138,37 @@ func TestAnAcceptedSumIsOutdatedWhenItsPartIsSentBackAgain(t *testing.T) {
 		r.finishItem("claims/part/0")
 		r.outside(`op edit_items {items {pattern: "claims/sum"} accept: true}`)
 		r.wantStanding("claims/sum", lineage.Good)
+	}
+}
+
+func TestAWithdrawalReachesALargeSumWhosePartsWerePurged(t *testing.T) {
+	for _, waits := range []bool{false, true} {
+		for _, withdraw := range []string{"reopen claims/setup", "invalidate claims/setup"} {
+			r := pipelineAt(t, MaxLevel, 0, "")
+			r.must("enqueue claims/setup 1")
+			r.finishItem("claims/setup")
+			r.finishAll(r.postMany(1100, &boardpb.Item{Key: "claims/part/%d"}))
+			r.finishAll(r.postMany(2, &boardpb.Item{Key: "claims/part/z%d", Needs: []string{"claims/setup"}}))
+			r.postSumOfParts(waits)
+			r.finishItem("claims/p")
+			r.settle()
+			r.outside("purge claims/part/z* done")
+			r.wantStanding("claims/p", lineage.Good)
+			r.outside("%s", withdraw)
+			r.wantStanding("claims/p", lineage.Outdated)
+		}
+	}
+}
+
+// postSumOfParts makes claims/p ready to be completed. It comes after the parts, or is a job that has waited for them.
+func (r *queueRig) postSumOfParts(waits bool) {
+	if !waits {
+		r.postStep("claims/p", "claims/part/*")
+		return
+	}
+	r.must("enqueue claims/p 1")
+	for over := false; !over; r.settle() {
+		r.must("claim claims/p")
+		over = r.must(`op wait_for {%s name: "w" items: "claims/part/*"}`, r.leaseOfParent()).Field == leaseinfo.FieldOver
 	}
 }

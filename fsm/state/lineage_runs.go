@@ -253,6 +253,7 @@ func (x *Txn) countGone(l *boardpb.Lease) {
 			run.RemovedPos = x.NextQueuePos()
 		}
 		x.handOverInvalidations(l, entry)
+		x.handOverSources(l, entry)
 	})
 }
 

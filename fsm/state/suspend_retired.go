@@ -104,7 +104,8 @@ func (x *Txn) dropUses(key, from string) {
 			return false
 		}
 		parent, name, _ := strings.Cut(strings.TrimPrefix(id, retiredPrefix), "\x00")
-		if x.Awaited(parent, name, key) != nil {
+		if a := x.Awaited(parent, name, key); a != nil {
+			x.handOverToParent(a)
 			x.storeAwaited(awaitedID(parent, name, key), nil)
 			x.loseSteps(parent)
 		}
