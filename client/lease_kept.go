@@ -259,7 +259,7 @@ func (l *Lease) taskHash() string {
 }
 
 // continues tells whether this attempt continues the work of the attempt with the given generation. It does if the item still lists
-// that attempt, and has not been completed, cancelled or released by force since.
+// that attempt, and has not been completed, cancelled, released by force or taken back to an earlier step since.
 func (l *Lease) continues(generation uint64) bool {
 	for _, p := range l.previous {
 		switch p.EndedBy {
@@ -267,7 +267,7 @@ func (l *Lease) continues(generation uint64) bool {
 			return false
 		}
 		if p.Generation == generation {
-			return true
+			return !p.Forgotten
 		}
 	}
 	return false

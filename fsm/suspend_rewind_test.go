@@ -176,3 +176,20 @@ func TestAMarkPassesUpALongChainOfParents(t *testing.T) {
 	r.outside("invalidate %s", r.board().Lease(keys[0]).ResultRef)
 	r.wantStanding(keys[299], lineage.Outdated)
 }
+
+func TestOutputThatAWorkerHasKeptDoesNotOutlastItsAnswer(t *testing.T) {
+	for _, retry := range []string{
+		fmt.Sprintf(sendBackChild, true),
+		`op retry_items {items {pattern: "claims/p"} from_step: "later"}`,
+		`op retry_items {items {pattern: "claims/p"} forget_steps: true}`,
+		`op retry_items {items {pattern: "claims/p"}}`,
+	} {
+		r := betweenSteps(t, MaxLevel)
+		r.must("op fail {%s park: true keeps_output: true}", r.leaseOfParent())
+		r.outside("%s", retry)
+		isPlain := retry == `op retry_items {items {pattern: "claims/p"}}`
+		if got := r.must("claim claims/p"); got.Previous[0].Forgotten == isPlain {
+			t.Errorf("after %s, the grant lists %v", retry, got.Previous)
+		}
+	}
+}

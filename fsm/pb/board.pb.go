@@ -11881,6 +11881,7 @@ type Previous struct {
 	// Feature level 6.
 	Refunded      bool   `protobuf:"varint,14,opt,name=refunded,proto3" json:"refunded,omitempty"`                             // it did not use up an attempt
 	DroppedAfter  uint32 `protobuf:"varint,15,opt,name=dropped_after,json=droppedAfter,proto3" json:"dropped_after,omitempty"` // attempts that counted, came between this one and the next in the list, and have left the list
+	Forgotten     bool   `protobuf:"varint,16,opt,name=forgotten,proto3" json:"forgotten,omitempty"`                           // its job has since gone back or started afresh, so no output that it has kept may be stored (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12018,6 +12019,13 @@ func (x *Previous) GetDroppedAfter() uint32 {
 		return x.DroppedAfter
 	}
 	return 0
+}
+
+func (x *Previous) GetForgotten() bool {
+	if x != nil {
+		return x.Forgotten
+	}
+	return false
 }
 
 // Lease is the record of a leased key: it is never deleted, so its generation never returns.
@@ -19463,7 +19471,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
 	"\brests_on\x18\x03 \x03(\tR\arestsOn\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\xf0\x03\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\x8e\x04\n" +
 	"\bPrevious\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
 	"\x04loop\x18\x02 \x01(\tR\x04loop\x12\x1e\n" +
@@ -19484,7 +19492,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vblames_item\x18\r \x01(\bR\n" +
 	"blamesItem\x12\x1a\n" +
 	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
-	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xbe\x11\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\x12\x1c\n" +
+	"\tforgotten\x18\x10 \x01(\bR\tforgotten\"\xbe\x11\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +

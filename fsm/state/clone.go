@@ -92,5 +92,5 @@ func CloneEnded(e *boardpb.Ended) *boardpb.Ended {
 func ClonePrevious(p *boardpb.Previous) *boardpb.Previous {
 	return &boardpb.Previous{Owner: p.Owner, Loop: p.Loop, Generation: p.Generation, EndedBy: p.EndedBy, Reason: p.Reason,
 		PartialRefs: p.PartialRefs, EndedTMs: p.EndedTMs, EndedWallMs: p.EndedWallMs, PartialOmitted: p.PartialOmitted,
-		InputRef: p.InputRef, OutdatedRefs: p.OutdatedRefs, Stopped: p.Stopped, BlamesItem: p.BlamesItem, Refunded: p.Refunded, DroppedAfter: p.DroppedAfter}
+		InputRef: p.InputRef, OutdatedRefs: p.OutdatedRefs, Stopped: p.Stopped, BlamesItem: p.BlamesItem, Forgotten: p.Forgotten, Refunded: p.Refunded, DroppedAfter: p.DroppedAfter}
 }

@@ -182,6 +182,7 @@ func (x *Txn) AdvanceFollowUps() {
 	case usesLeft:
 		x.dropUses(first.Key, first.From)
 	case rewindLeft:
+		x.forgetOutput(first.Key)
 		x.advanceRewind(first)
 	case retireLeft:
 		x.advanceRetiring(first)

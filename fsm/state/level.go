@@ -251,6 +251,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"JobWait":          33,
 	"Lineage":          15,
 	"PatternRun":       6,
+	"Previous":         16,
 	"RetryItems":       5,
 	"Loop":             21,
 	"Retries":          10,

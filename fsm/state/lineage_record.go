@@ -6,11 +6,11 @@ import (
 )
 
 // The lineage of an item says which items it comes from (see lineage.go). This file encodes and decodes it, for the item's digest
-// and stored form, and gives its price in the memory budget. Two flags of the item's earlier attempts, Stopped and BlamesItem,
-// are encoded with it.
+// and stored form, and gives its price in the memory budget. The flags Stopped, BlamesItem and Forgotten of the item's
+// earlier attempts are encoded with it.
 
 // These tags mark optional fields in the encoding of a lease. attemptInputTag explains how fields of nested messages get theirs.
-const lineageTag, stoppedAttemptTag, blamingAttemptTag = 52, 12, 13
+const lineageTag, stoppedAttemptTag, blamingAttemptTag, forgottenAttemptTag = 52, 12, 13, 16
 
 // The numbers of fields in InputGaps and Lineage; see attemptInputTag.
 const (
@@ -27,6 +27,9 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 		}
 		if p.BlamesItem {
 			e.added(blamingAttemptTag, uint64(i+1))
+		}
+		if p.Forgotten {
+			e.added(forgottenAttemptTag, uint64(i+1))
 		}
 	}
 	v := l.Lineage
@@ -62,7 +65,8 @@ func (r *reader) lineage(l *boardpb.Lease) {
 	// Each flag is stored as its tag and the attempt's index plus 1. r.has consumes the tag if it comes next.
 	for {
 		stopped := r.has(stoppedAttemptTag)
-		if !stopped && !r.has(blamingAttemptTag) {
+		blames := !stopped && r.has(blamingAttemptTag)
+		if !stopped && !blames && !r.has(forgottenAttemptTag) {
 			break
 		}
 		switch i := r.u64() - 1; {
@@ -70,8 +74,10 @@ func (r *reader) lineage(l *boardpb.Lease) {
 			r.fail()
 		case stopped:
 			l.Previous[i].Stopped = true
-		default:
+		case blames:
 			l.Previous[i].BlamesItem = true
+		default:
+			l.Previous[i].Forgotten = true
 		}
 	}
 	l.Lineage = nil

@@ -76,6 +76,7 @@ func hasNoDetails(p *boardpb.Previous) bool {
 	hasPartialWork := len(p.PartialRefs) > 0 || p.PartialOmitted != 0
 	hasOldInput := p.InputRef != "" || len(p.OutdatedRefs) > 0
 	explainsEnding := p.Reason != "" || p.Stopped || p.BlamesItem
+	explainsEnding = explainsEnding || p.Forgotten
 	changesNumbering := p.Refunded || p.DroppedAfter != 0
 	if hasPartialWork || hasOldInput {
 		return false

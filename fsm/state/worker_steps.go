@@ -169,6 +169,7 @@ func (x *Txn) LacksSteps(key string) bool {
 // ForgetSteps makes the next attempt at an item start afresh. If the item is suspended, the caller must then store its lease
 // again.
 func (x *Txn) ForgetSteps(l *boardpb.Lease) {
+	x.forgetOutputOnRequest(l)
 	x.forgetWaits(l)
 	if !isEmpty(x, jobStepTable) {
 		x.dropSteps(&boardpb.FollowUp{Kind: stepsLeft, Key: l.Key, Made: &boardpb.Previous{Generation: l.Generation}})

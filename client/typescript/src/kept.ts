@@ -88,11 +88,11 @@ export class KeptOutput {
     await rename(join(this.place.path, "new"), join(this.place.path, "result.json"));
   }
 
-  /** An output is outdated if its item was completed, cancelled or taken away by force after its attempt. */
+  /** An output is outdated if its item was completed, cancelled, taken away by force or taken back to an earlier step after its attempt. */
   #continues(generation: number): boolean {
     for (const attempt of this.grant.previous) {
       if (["completed", "cancelled", "forced"].includes(attempt.ended_by)) return false;
-      if (attempt.generation === generation) return true;
+      if (attempt.generation === generation) return !attempt.forgotten;
     }
     return false;
   }

@@ -122,6 +122,7 @@ func Previous(list []*boardpb.Previous) []Object {
 		o.AddSet("partial_refs", p.GetPartialRefs())
 		o.AddSet("input_ref", p.GetInputRef())
 		o.AddSet("outdated_refs", p.GetOutdatedRefs())
+		o.AddSet("forgotten", p.GetForgotten())
 		o.AddSet("partial_omitted", p.GetPartialOmitted())
 		o.AddSet("ended_at", Time(p.GetEndedWallMs()))
 		out = append(out, o)

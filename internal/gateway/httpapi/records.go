@@ -14,7 +14,7 @@ func recordShapes() shapes {
 			has_attachments?:bool depth?:int retried?:Retried time_limit_in_ms?:int finish_only?:bool rule? open?:bool cancelled?:bool locks?:[PathLock] offered?:bool results?:[Result]
 			...Mark ...InputNotes`,
 		"Problem":  "type? title status:int detail? next_step? ...Result text? ref? add_namespace?:Namespace " + steeredCounts,
-		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] input_ref? outdated_refs?:[string] partial_omitted?:int ended_at?:time",
+		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] input_ref? outdated_refs?:[string] forgotten?:bool partial_omitted?:int ended_at?:time",
 		"Need":     "key result_ref? purged?:bool",
 		"Ended":    "key generation:int cause time path?",
 		"PathLock": `path holder loop generation?:int item? since?:time expires_in_ms?:int ttl_ms?:int waiting?:bool renewed?:bool

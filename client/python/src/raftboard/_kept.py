@@ -156,10 +156,10 @@ class KeptOutput:
                 return None
             if record["task"] != self._task or record["listing"] != _hash(sizes_in(self.files)):
                 return None
-            # Go back through the earlier attempts. The output is outdated if the item was completed, cancelled or
-            # taken away by force after the attempt in the record.
+            # Go back through the earlier attempts. The output is outdated if the item was completed, cancelled,
+            # taken away by force or taken back to an earlier step after the attempt in the record.
             for attempt in self._grant["previous"]:
-                if attempt["ended_by"] in ("completed", "cancelled", "forced"):
+                if attempt["ended_by"] in ("completed", "cancelled", "forced") or attempt.get("forgotten"):
                     break
                 if attempt["generation"] == record["generation"]:
                     # Save this attempt's generation in the record, because an item lists only its last few attempts.

@@ -422,6 +422,7 @@ class Attempt(Record):
     partial_refs: list[str] = field(default_factory=list)
     input_ref: str = ""
     outdated_refs: list[str] = field(default_factory=list)
+    forgotten: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
