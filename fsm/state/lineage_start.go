@@ -84,6 +84,9 @@ func (x *Txn) apply(l *boardpb.Lease, r ruling) {
 	}
 }
 
+// AwaitsVerdict tells whether a follow-up is about to park or cancel an item, or to take its job back.
+func (x *Txn) AwaitsVerdict(key string) bool { return x.followUp(startLeft, key) != nil }
+
 func (x *Txn) judge(l *boardpb.Lease) ruling {
 	if own := x.judgeOwnWork(l); own.verdict != mayStart {
 		return own

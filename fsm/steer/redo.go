@@ -11,8 +11,13 @@ import (
 // This file has the retry that selects outdated items. It first redoes the outdated items that a selected one was made from,
 // because that one would otherwise be stuck behind them.
 
+// isOutdated leaves out the jobs that this retry has redone. They go back only after its last step, and look outdated until then.
+func (r retrier) isOutdated(l *boardpb.Lease) bool {
+	return lineage.IsOutdated(l) && !r.x.AwaitsVerdict(l.Key)
+}
+
 func (r retrier) visitOutdated(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
-	goesBack := lineage.IsOutdated(l)
+	goesBack := r.isOutdated(l)
 	if goesBack {
 		if !r.retryPrerequisites(l) {
 			return false, nil

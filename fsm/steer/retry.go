@@ -53,7 +53,7 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 		r.upToRev = x.Head() // an item that ends again while the retry runs is not retried twice
 	}
 	if r.redoes {
-		return r.runWhere(lineage.IsOutdated, board.FieldNotOutdated, r.visitOutdated)
+		return r.runWhere(r.isOutdated, board.FieldNotOutdated, r.visitOutdated)
 	}
 	if r.from != "" && len(op.Items.Statuses) == 0 {
 		r.statuses = []boardpb.ItemStatus{ready, delayed, blocked, parked, cancelled, done}
@@ -201,7 +201,7 @@ func (r retrier) retryPrerequisites(l *boardpb.Lease) (finished bool) {
 // goesFirst tells whether a prerequisite, which may be nil, is retried before the item that waits for it.
 func (r retrier) goesFirst(l *boardpb.Lease) bool {
 	if r.redoes {
-		return lineage.IsOutdated(l) && r.mayChange(l) && r.inScope(l)
+		return r.isOutdated(l) && r.mayChange(l) && r.inScope(l)
 	}
 	return r.selects(l) && r.mayChange(l)
 }

@@ -1,0 +1,29 @@
+package fsm
+
+import (
+	"fmt"
+	"testing"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+const sendBack = `op retry_items {items {pattern: %q statuses: ITEM_STATUS_DONE}}`
+
+func TestRedoingMoreParentsThanFitIntoOneStepEnds(t *testing.T) {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	r.must("enqueue claims/source 1")
+	r.finishItem("claims/source")
+	parents := r.postMany(5, &boardpb.Item{Key: "claims/part/%d"})
+	for _, key := range parents {
+		lease := fmt.Sprintf("key: %q generation: %d", key, r.must("claim %s", key).Generation)
+		r.must(`op wait_for {%s name: "w" items: "claims/source"}`, lease)
+		r.must(`op complete {%s result: "1"}`, lease)
+	}
+	r.postStep("claims/all", "claims/part/*")
+	r.finishItem("claims/all")
+	r.outside(sendBack, "claims/source")
+	inSmallSteps(r.fsm)
+	r.outside(`op retry_items {items {pattern: "claims/all"} outdated: true}`)
+	r.wantStatus("claims/all", "blocked")
+	r.wantStatus(parents[4], "ready")
+}
