@@ -27,3 +27,31 @@ func TestRedoingMoreParentsThanFitIntoOneStepEnds(t *testing.T) {
 	r.wantStatus("claims/all", "blocked")
 	r.wantStatus(parents[4], "ready")
 }
+
+// withChildrenOfSource is a running job that has stored a step after the wait for its two children, which need one item.
+func withChildrenOfSource(t *testing.T) *queueRig {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	r.must("enqueue claims/source 1")
+	r.finishItem("claims/source")
+	r.must("enqueue claims/p 1")
+	r.must("claim claims/p")
+	for _, key := range []string{"claims/c1", "claims/c2"} {
+		r.postChild(key, `needs: "claims/source"`)
+		r.finishItem(key)
+	}
+	r.wantWait(allParts, "c1:done7 c2:done7")
+	r.storeStep("later")
+	return r
+}
+
+func TestRedoingAParentRedoesAllItsOutdatedChildren(t *testing.T) {
+	for _, ending := range []string{`op complete {%s result: "7"}`, "op release {%s}"} {
+		r := withChildrenOfSource(t)
+		r.must(ending, r.leaseOfParent())
+		r.outside(sendBack, "claims/source")
+		r.finishItem("claims/source")
+		r.outside(redoParent)
+		r.wantStatus("claims/c1", "ready")
+		r.wantStatus("claims/c2", "ready")
+	}
+}

@@ -294,3 +294,24 @@ func (x *Txn) HasAnswerFrom(job string, limit int, test func(item string) bool) 
 	})
 	return found, visited
 }
+
+// WithdrawnAnswers lists the items whose results have made the waits of a job outdated.
+func (x *Txn) WithdrawnAnswers(job string) (items []string) {
+	x.eachWithdrawnAnswer(job, func(a *boardpb.Awaited) { items = append(items, a.Item) })
+	return items
+}
+
+func (x *Txn) eachWithdrawnAnswer(job string, each func(*boardpb.Awaited)) {
+	x.eachFinishedWait(job, func(w *boardpb.JobWait) {
+		if !w.Outdated {
+			return
+		}
+		x.eachAwaited(job, w.Name, "", "", func(a *boardpb.Awaited) bool {
+			x.s.budget.Spend(budget.Key)
+			if a = x.Awaited(job, w.Name, a.Item); a.GetWithdrawn() {
+				each(a)
+			}
+			return true
+		})
+	})
+}

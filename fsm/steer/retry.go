@@ -171,10 +171,14 @@ type descent struct {
 
 func (r retrier) descentOf(l *boardpb.Lease) descent {
 	d := descent{key: l.Key, waits: slices.Concat(l.Needs, l.After)}
-	// An outdated item may also have its mark from a child, or from the cause of its trigger.
-	if by := lineage.OutdatedBy(l); r.redoes && by != "" {
+	if !r.redoes {
+		return d
+	}
+	// An outdated item may also be made from the cause of its trigger, and from the items that its job has waited for.
+	if by := lineage.OutdatedBy(l); by != "" {
 		d.waits = append(d.waits, by)
 	}
+	d.waits = append(d.waits, r.x.WithdrawnAnswers(l.Key)...)
 	return d
 }
 
