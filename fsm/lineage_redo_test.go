@@ -55,3 +55,13 @@ func TestRedoingAParentRedoesAllItsOutdatedChildren(t *testing.T) {
 		r.wantStatus("claims/c2", "ready")
 	}
 }
+
+func TestAnAcceptedJobIsOutdatedWhenItsAcceptedChildIsWithdrawn(t *testing.T) {
+	r := withChildrenOfSource(t)
+	r.must("op release {%s}", r.leaseOfParent())
+	r.outside(sendBack, "claims/source")
+	r.outside(`op edit_items {items {pattern: "claims/*"} accept: true}`)
+	r.wantStatus("claims/p", "ready")
+	r.outside("invalidate claims/c1")
+	r.wantStatus("claims/p", "blocked")
+}

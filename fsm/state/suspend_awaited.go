@@ -82,6 +82,9 @@ func (x *Txn) tellWaitsFrom(key, from string, paidBytes uint64) {
 		} else if w.GetState() == waitOver {
 			x.noteMendedItem(w, key)
 			x.noteWithdrawnResult(x.JobWait(w.Key, w.Name), key)
+			if !x.JobWait(w.Key, w.Name).Outdated {
+				x.watchAgain(x.Awaited(w.Key, w.Name, key))
+			}
 		}
 		return true
 	})
@@ -314,4 +317,15 @@ func (x *Txn) eachWithdrawnAnswer(job string, each func(*boardpb.Awaited)) {
 			return true
 		})
 	})
+}
+
+// WatchAcceptedAnswers runs before somebody accepts a job. See watchAgain.
+func (x *Txn) WatchAcceptedAnswers(job string) { x.eachWithdrawnAnswer(job, x.watchAgain) }
+
+// watchAgain takes the mark off the record of a withdrawn result that was accepted since, so that its job hears of the next
+// withdrawal. The record may be nil.
+func (x *Txn) watchAgain(a *boardpb.Awaited) {
+	if a.GetWithdrawn() && stands(a, x.Lease(a.Item)) {
+		x.setWithdrawn(a, false)
+	}
 }

@@ -75,6 +75,7 @@ func (s *step) acceptOne(l *boardpb.Lease, reason string) (finished bool, refuse
 	}
 	s.changes += weight(len(l.Needs) + len(l.After))
 	if !goesBack {
+		x.WatchAcceptedAnswers(l.Key)
 		x.AcceptAnswers(l.Key)
 	}
 	next.Rev = x.Rev()
