@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
 const sendBack = `op retry_items {items {pattern: %q statuses: ITEM_STATUS_DONE}}`
@@ -64,4 +65,21 @@ func TestAnAcceptedJobIsOutdatedWhenItsAcceptedChildIsWithdrawn(t *testing.T) {
 	r.wantStatus("claims/p", "ready")
 	r.outside("invalidate claims/c1")
 	r.wantStatus("claims/p", "blocked")
+}
+
+func TestAParentThatSendsADraftBackAfterItsReviewGoesOn(t *testing.T) {
+	for _, withdraw := range []string{fmt.Sprintf(sendBack, "claims/draft"), "invalidate claims/draft"} {
+		r := pipelineAt(t, MaxLevel, 0, "")
+		r.must("enqueue claims/p 1")
+		r.must("claim claims/p")
+		r.postChild("claims/draft", "")
+		r.postChild("claims/c1", `needs: "claims/draft"`)
+		r.finishItem("claims/draft")
+		r.finishItem("claims/c1")
+		r.wantWait(allParts, "c1:done7")
+		r.must("%s", withdraw)
+		r.wantStanding("claims/c1", lineage.Outdated)
+		r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+		r.wantStanding("claims/p", lineage.Good)
+	}
 }

@@ -88,9 +88,10 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 	rounds := nextRounds(x, l)
 	if l.State == done && x.HasJobWaits() {
-		x.KeepAnswers(OriginOfWork(x).Item, l.Key)
+		x.SendBackFor(OriginOfWork(x).Item, l.Key, func() { requeue(x, l, note, rounds) })
+	} else {
+		requeue(x, l, note, rounds)
 	}
-	requeue(x, l, note, rounds)
 	if l.State == done && exceedsRounds(x, rounds) {
 		parkForRounds(x, l.Key)
 	}

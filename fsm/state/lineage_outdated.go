@@ -26,7 +26,7 @@ import (
 // withdrawal is the retry or invalidation that a mark goes back to.
 type withdrawal struct {
 	rev     uint64 // a fork of this rev has the mark, however many commits later it was set
-	ownItem string // the item whose job has invalidated the record; it gets no mark
+	ownItem string // the item whose job has invalidated the record, or has sent back an item of its own; it gets no mark
 }
 
 func withdrawalOf(f *boardpb.FollowUp) withdrawal { return withdrawal{f.CauseRev, f.CauseItem} }
@@ -43,6 +43,20 @@ func (x *Txn) putWithdrawal(f *boardpb.FollowUp, w withdrawal) {
 		}
 	}
 	x.putFollowUp(f)
+}
+
+// SendBackFor calls requeue, by which a job, which may be "", sends back the result of an item. If that is its child or in one of its
+// answers, the job keeps all that it has got from that result, such as a review by another child.
+func (x *Txn) SendBackFor(job, item string, requeue func()) {
+	x.KeepAnswers(job, item)
+	if job != "" && !handsOnAnyResult(x) {
+		x.eachAnswerWith(job, item, func(*boardpb.JobWait, *boardpb.Awaited) { x.reviewer = job })
+		if x.Awaited(job, "", item) != nil {
+			x.reviewer = job
+		}
+	}
+	requeue()
+	x.reviewer = ""
 }
 
 // mayHaveUnmarkedUsers tells whether the users of a done item have to be marked when its result is withdrawn or becomes outdated.
@@ -301,6 +315,9 @@ func (x *Txn) markOutdated(user *boardpb.Lease, by string, w withdrawal) {
 	}
 	x.s.budget.Spend(2 * changePrice(user))
 	passesOn := x.mayHaveUnmarkedUsers(user)
+	if passesOn {
+		x.KeepAnswers(w.ownItem, user.Key)
+	}
 	w.rev = cmp.Or(w.rev, x.Head())
 	user = CloneLease(user)
 	lineage.Change(user, func(v *boardpb.Lineage) {

@@ -39,9 +39,10 @@ type Txn struct {
 	groups   []*afterGroup // the same for entries of after
 	groupsOf *board        // which has those
 	newLinks newLinks
-	relinked int  // leases that are staged only for their count of dependents
-	steering bool // see Steer
-	settling bool // it advances follow-ups
+	relinked int    // leases that are staged only for their count of dependents
+	steering bool   // see Steer
+	settling bool   // it advances follow-ups
+	reviewer string // the job that is sending back an item of its own (see SendBackFor)
 
 	rechecked bool     // see RecheckFeeders
 	batchWith string   // see InBatchWith
@@ -75,7 +76,7 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 	x.s, x.b, x.cmd = s, s.boards[boardName], cmd
 	x.Discard()
 	clear(x.unpacked.list)
-	x.unpacked.list, x.steering, x.settling = x.unpacked.list[:0], false, false
+	x.unpacked.list, x.steering, x.settling, x.reviewer = x.unpacked.list[:0], false, false, ""
 	s.leases.release()
 	s.loops.release()
 	s.usages.release()
