@@ -83,3 +83,13 @@ func TestAParentThatSendsADraftBackAfterItsReviewGoesOn(t *testing.T) {
 		r.wantStanding("claims/p", lineage.Good)
 	}
 }
+
+func TestAParkedReviewOfAResultThatWasSentBackIsNoGap(t *testing.T) {
+	r := gradedPipeline(t)
+	r.must("enqueue claims/ask/a 1")
+	r.finishItem("claims/ask/a")
+	failed := r.must("claim_next claims/grade/*")
+	r.must("op fail {key: %q generation: %d park: true}", failed.Key, failed.Generation)
+	r.outside(sendBack, "claims/ask/a")
+	r.wantStatus(failed.Key, "cancelled")
+}

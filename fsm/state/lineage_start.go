@@ -45,6 +45,9 @@ func (x *Txn) checkStart(old, l *boardpb.Lease) {
 	}
 	if !isQueued(l) {
 		x.apply(l, ruling{})
+		if isParkedInVain(l) {
+			x.putFollowUp(&boardpb.FollowUp{Kind: startLeft, Key: l.Key})
+		}
 		return
 	}
 	x.followCause(l)
@@ -57,6 +60,11 @@ func (x *Txn) checkStart(old, l *boardpb.Lease) {
 
 func isQueued(l *boardpb.Lease) bool {
 	return l.GetPosted() && l.State == boardpb.LeaseState_LEASE_STATE_FREE
+}
+
+// isParkedInVain tells whether a parked item, which may be nil, is moot. It would otherwise count as a missing input of the next stage.
+func isParkedInVain(l *boardpb.Lease) bool {
+	return l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED && l.Lineage.GetWithdrawn() == causeWithdrawn
 }
 
 // waitsForSources tells whether a queued item is blocked apart from the gate, and so will pass the gate later.
@@ -163,7 +171,7 @@ func (x *Txn) advanceStart(f *boardpb.FollowUp) {
 	x.s.budget.Spend(3 * budget.Change)
 	x.endFollowUp(f)
 	l := x.Lease(f.Key)
-	if !isQueued(l) {
+	if !isQueued(l) && !isParkedInVain(l) {
 		return
 	}
 	switch r := x.judge(l); r.verdict {
