@@ -93,3 +93,19 @@ func TestAParkedReviewOfAResultThatWasSentBackIsNoGap(t *testing.T) {
 	r.outside(sendBack, "claims/ask/a")
 	r.wantStatus(failed.Key, "cancelled")
 }
+
+func TestAJobInAForkOfThePastForgetsItsLaterChildren(t *testing.T) {
+	r := betweenSteps(t, MaxLevel)
+	r.postChild("claims/d", "")
+	r.must("op release {%s}", r.leaseOfParent())
+	rev := r.board().Rev()
+	r.must("append facts/a 1")
+	r.must(`op board_fork {from: "default" name: "past" at_rev: %d}`, rev)
+	c := r.command(sendBackChild, true)
+	c.Board, c.Loop = "past", ""
+	r.apply(c)
+	r.settle()
+	if child := r.fsm.View().Board("past").Lease("claims/d"); !child.Cancelled {
+		t.Errorf("the job keeps %v", child)
+	}
+}

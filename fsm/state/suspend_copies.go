@@ -31,7 +31,7 @@ func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
 	w = proto.CloneOf(w)
 	w.State = waitInterrupted
 	// Clear all that says how the wait ended, and what the job did afterwards.
-	w.OverRev, w.AnsweredGeneration = 0, 0
+	w.OverRev, w.AnsweredGeneration, w.AnsweredPos, w.Outdated = 0, 0, 0, false
 	w.Partial, w.GoneOnAt, w.Mended, w.JobRetried = false, 0, false, false
 	return w
 }
@@ -54,7 +54,7 @@ func (f *forking) awaited() {
 		// at the item anew when the job asks again.
 		if mayBeNewer {
 			a = &boardpb.Awaited{Key: a.Key, Name: a.Name, Item: a.Item, Generation: a.Generation, Rev: a.Rev, Assignee: a.Assignee,
-				InputSum: a.InputSum, RepeatedGeneration: a.RepeatedGeneration, Step: a.Step, ReachedMs: a.ReachedMs}
+				InputSum: a.InputSum, RepeatedGeneration: a.RepeatedGeneration, Step: a.Step, ReachedMs: a.ReachedMs, Pos: a.Pos}
 		}
 		for _, ref := range pinnedRefs(a) {
 			f.pinned(splitRef(ref))
