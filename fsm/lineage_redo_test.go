@@ -109,3 +109,14 @@ func TestAJobInAForkOfThePastForgetsItsLaterChildren(t *testing.T) {
 		t.Errorf("the job keeps %v", child)
 	}
 }
+
+func TestADryRunCountsTheParkedSumThatARetryBringsBack(t *testing.T) {
+	r := beforeSum(t, 0, `after: "claims/part/*"`)
+	r.outside("invalidate claims/part/0")
+	for _, dryRun := range []bool{true, false} {
+		got := r.outside(`op retry_items {items {pattern: "claims/part/0" statuses: ITEM_STATUS_DONE dry_run: %t} dependents: true}`, dryRun)
+		if got.Tally.Dependents != 1 {
+			t.Errorf("dry run %t: %v", dryRun, got)
+		}
+	}
+}

@@ -56,7 +56,7 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 				}
 				s.hasSkipped = true
 			// The board has parked the item for an invalidated input, which this one may have been.
-			case user.Lineage.GetLacksInput() && r.dependents && s.item.Pending():
+			case user.Lineage.GetLacksInput() && r.dependents && r.mends(s):
 				r.found[key] = true
 				return user
 			// Somebody has accepted the item since the result was sent back.
@@ -75,6 +75,11 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 		r.exhausted[walk.Rewound()] = !s.hasSkipped
 	}
 	return nil
+}
+
+// mends tells whether a source is going to run again. A dry run leaves an invalidated one as it is.
+func (r retrier) mends(s *source) bool {
+	return s.item.Pending() || r.items.DryRun && s.goesBack && lineage.StandingOf(s.item) == lineage.Invalidated
 }
 
 // nextUser is nextOutdated, followed by the jobs that have waited for the source.

@@ -62,7 +62,9 @@ func (r retrier) checkRedo(l *boardpb.Lease) *boardpb.Result {
 	if r.x.HasLostSteps(l.Key) && !r.afresh {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldLostSteps}
 	}
-	if l.Status() == done || l.Status() == parked {
+	// A dry run has not mended the input for which the board has parked an item.
+	lacksInput := r.items.DryRun && l.Lineage.GetLacksInput()
+	if l.Status() == done || l.Status() == parked && !lacksInput {
 		return r.check(l)
 	}
 	return nil
