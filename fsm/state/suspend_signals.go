@@ -87,14 +87,19 @@ func earlierResult(first, a *boardpb.Awaited) *boardpb.Awaited {
 
 // cameTooLate tells whether a finished wait for any of its items has another item as its answer, so that the job never sees this one.
 func (x *Txn) cameTooLate(w *boardpb.JobWait, item string) bool {
-	if !leaseinfo.HasFirstResult(w) {
-		return false
+	first := x.firstResultOf(w)
+	return first != nil && first.Item != item
+}
+
+// firstResultOf is Board.FirstResult for a finished wait, which may be nil.
+func (x *Txn) firstResultOf(w *boardpb.JobWait) (first *boardpb.Awaited) {
+	if w == nil || !leaseinfo.HasFirstResult(w) {
+		return nil
 	}
-	var first *boardpb.Awaited
 	x.eachAwaited(w.Key, w.Name, "", "", func(a *boardpb.Awaited) bool {
 		x.s.budget.Spend(budget.Key)
 		first = earlierResult(first, a)
 		return true
 	})
-	return first != nil && first.Item != item
+	return first
 }
