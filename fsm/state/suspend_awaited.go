@@ -82,6 +82,9 @@ func (x *Txn) tellWaitsFrom(key, from string, paidBytes uint64) {
 		} else if w.GetState() == waitOver {
 			x.noteMendedItem(w, key)
 			x.noteWithdrawnResult(x.JobWait(w.Key, w.Name), key)
+			if !x.JobWait(w.Key, w.Name).Outdated {
+				x.watchAgain(x.Awaited(w.Key, w.Name, key))
+			}
 		}
 		return true
 	})
@@ -293,4 +296,36 @@ func (x *Txn) HasAnswerFrom(job string, limit int, test func(item string) bool) 
 		return !found && visited < limit
 	})
 	return found, visited
+}
+
+// WithdrawnAnswers lists the items whose results have made the waits of a job outdated.
+func (x *Txn) WithdrawnAnswers(job string) (items []string) {
+	x.eachWithdrawnAnswer(job, func(a *boardpb.Awaited) { items = append(items, a.Item) })
+	return items
+}
+
+func (x *Txn) eachWithdrawnAnswer(job string, each func(*boardpb.Awaited)) {
+	x.eachFinishedWait(job, func(w *boardpb.JobWait) {
+		if !w.Outdated {
+			return
+		}
+		x.eachAwaited(job, w.Name, "", "", func(a *boardpb.Awaited) bool {
+			x.s.budget.Spend(budget.Key)
+			if a = x.Awaited(job, w.Name, a.Item); a.GetWithdrawn() {
+				each(a)
+			}
+			return true
+		})
+	})
+}
+
+// WatchAcceptedAnswers runs before somebody accepts a job. See watchAgain.
+func (x *Txn) WatchAcceptedAnswers(job string) { x.eachWithdrawnAnswer(job, x.watchAgain) }
+
+// watchAgain takes the mark off the record of a withdrawn result that was accepted since, so that its job hears of the next
+// withdrawal. The record may be nil.
+func (x *Txn) watchAgain(a *boardpb.Awaited) {
+	if a.GetWithdrawn() && stands(a, x.Lease(a.Item)) {
+		x.setWithdrawn(a, false)
+	}
 }
