@@ -37,10 +37,15 @@ type jobWait struct {
 	possible   [][]terms.WaitRow
 	seenOver   bool   // a command has shown that the board ended the wait
 	outdatedAt uint64 // the first log entry that changed one of the wait's items after seenOver was set; 0 if none did
+
+	answered bool // an attempt has been told that the wait is over, so its answer is fixed
+	// mayGoOn says that the wait was over, but lost a result before any attempt was told. The board may have woken the job by
+	// then, and suspends it again when it comes to the wait.
+	mayGoOn bool
 }
 
 // waitCheck is a plain model of the waits on a board. It expects that a pattern gains no match during a wait,
-// and that nobody retries a parent.
+// that nobody retries a parent, and that children are retried in the name of their parent's job.
 type waitCheck struct {
 	items     map[string]terms.WaitRow // an item that has not ended has no status
 	waits     map[waitName]*jobWait
@@ -125,13 +130,26 @@ func (c *waitCheck) follow(r *history.Applied, selectedKeys []string) {
 
 // change records an item's new state, and updates the waits for that item.
 func (c *waitCheck) change(r *history.Applied, item terms.WaitRow) {
+	was := c.items[item.Key]
 	c.items[item.Key] = item
 	for _, w := range c.waitsFor[item.Key] {
+		if was.Status == terms.Done && !w.answered {
+			w.withdraw(was)
+		}
 		if w.seenOver {
 			w.outdatedAt = cmp.Or(w.outdatedAt, r.Index)
 		} else {
 			c.review(w, r)
 		}
+	}
+}
+
+// withdraw rules out the answers that have a row which no longer holds.
+func (w *jobWait) withdraw(row terms.WaitRow) {
+	hasRow := func(rows []terms.WaitRow) bool { return slices.Contains(rows, row) }
+	if slices.ContainsFunc(w.possible, hasRow) {
+		w.possible = slices.DeleteFunc(w.possible, hasRow)
+		w.mayGoOn, w.seenOver, w.outdatedAt = true, false, 0
 	}
 }
 
@@ -187,9 +205,14 @@ func (c *waitCheck) judgeWait(r *history.Applied, o *boardpb.WaitFor) {
 	if w == nil {
 		w = c.begin(r, o)
 	}
+	if w.mayGoOn {
+		w.mayGoOn = false
+		c.review(w, r)
+	}
 	switch {
 	case r.Result.Field != leaseinfo.FieldSuspended:
 		c.judgeEnd(r, w)
+		w.answered = true
 	case w.seenOver:
 		c.say(violation("X5", "%s was suspended at its wait %s, which was over already", w.key, w.name).causedBy(r))
 	default:
@@ -215,6 +238,9 @@ func (c *waitCheck) judgeGrant(r *history.Applied, attempt attemptName) {
 		return
 	}
 	delete(c.suspended, w.key)
+	if w.mayGoOn {
+		return
+	}
 	c.judgeEnd(r, w)
 	if len(w.items) == 0 {
 		c.met[terms.Slept]++

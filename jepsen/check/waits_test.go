@@ -102,6 +102,11 @@ func TestAParentWakesInTimeAndGetsWhatItsChildrenCameTo(t *testing.T) {
 		{"a done child", "", func(r *waitRun) { r.findNothing(30).complete("1").resume().read(false, with("1")) }},
 		{"a timeout", "", func(r *waitRun) { r.at(waitTimeoutMs).resume().complete("1").read(true, late) }},
 		{"a retry after the wait", "", func(r *waitRun) { r.park().resume().read(true, parked).retry().complete("2").read(true, parked) }},
+		{"a result that is sent back before the job has read it", "", func(r *waitRun) {
+			r.complete("1").retry().grant(waitParent).wait(2, leaseinfo.FieldSuspended).complete("2").grant(waitParent).wait(3, leaseinfo.FieldOver)
+		}},
+		{"the job goes on with that result", "X3", func(r *waitRun) { r.complete("1").retry().resume() }},
+		{"it gets that result after a new one", "X4", func(r *waitRun) { r.complete("1").retry().complete("2").resume().read(false, with("1")) }},
 		{"a wake-up a few entries later", "", func(r *waitRun) { r.complete("1").findNothing(3).resume() }},
 		{"no wake-up by a parked child", "X1", func(r *waitRun) { r.park().findNothing(30) }},
 		{"no wake-up by the timeout", "X1", func(r *waitRun) { r.at(waitTimeoutMs).findNothing(30) }},

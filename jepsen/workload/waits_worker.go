@@ -114,22 +114,26 @@ func (w *waitWorker) runChild(ctx context.Context, lease *client.Lease) {
 	}
 }
 
-// retry brings back a child, if it has ended in this status.
+// retry brings back a child, if it has ended in this status. It does so in the name of the parent's job, which therefore keeps an
+// answer that it has got. The workload "rework" has the retries of others, which redo the parent.
 func (w *waitWorker) retry(ctx context.Context, key, status string) {
 	if number, ended := boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(status)]; ended {
-		w.sendAs(ctx, history.Retry, attemptHolder{w.loop, &boardpb.LeaseRef{Key: key}}, retryOf(key, boardpb.ItemStatus(number)))
+		retry := retryOf(key, boardpb.ItemStatus(number))
+		family, _, _ := strings.Cut(strings.TrimPrefix(key, "children/"), "-")
+		retry.UnderItem = "parents/" + family
+		w.sendAs(ctx, history.Retry, attemptHolder{w.loop, &boardpb.LeaseRef{Key: key}}, retry)
 	}
 }
 
 // sendWait sends a wait, and tells whether that is over already, so that the job may go on.
-func (w *waitWorker) sendWait(ctx context.Context, h attemptHolder, wait *boardpb.WaitFor) (isOver bool) {
+func (w *claimant) sendWait(ctx context.Context, h attemptHolder, wait *boardpb.WaitFor) (isOver bool) {
 	wait.Key, wait.Generation = h.ref.Key, h.ref.Generation
 	res := w.sendAs(ctx, terms.Wait, h, &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: wait}})
 	return res.GetField() == leaseinfo.FieldOver
 }
 
 // read reads and records the answer of the wait for the children. It returns no rows if a page could not be read.
-func (w *waitWorker) read(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) []terms.WaitRow {
+func (w *claimant) read(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) []terms.WaitRow {
 	ctx, cancel := context.WithTimeout(ctx, callPatience)
 	defer cancel()
 	rec := w.env.Log.Begin(history.Op{Client: w.name, Kind: terms.ReadWait, Board: w.env.Board, Key: ref.Key,
@@ -149,7 +153,7 @@ func (w *waitWorker) read(ctx context.Context, ref *boardpb.LeaseRef, pageSize u
 	return answer.Rows
 }
 
-func (w *waitWorker) readPages(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) (answer terms.WaitAnswer, _ error) {
+func (w *claimant) readPages(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) (answer terms.WaitAnswer, _ error) {
 	for after := ""; ; {
 		page, _, err := w.board.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ITEMS, Key: ref.Key, Name: childrenWait,
 			Generation: ref.Generation, After: after, Limit: pageSize}, client.ReadOptions{})
