@@ -8,6 +8,7 @@ import (
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/testing/planted"
 )
 
 // When a wait is to answer anew, its job must forget what it has made from the old answer, and keep what came before. The board
@@ -186,12 +187,15 @@ func (x *Txn) interruptWaitOf(key string) {
 }
 
 func (x *Txn) forgetStepsFrom(key, from string, at cut, room *allowance) (next string) {
+	if planted.Bug("M74") { // the bug: the steps that were made from the old answer stay
+		return ""
+	}
 	var names []string
 	x.eachStep(key, from, func(id string, v storedStep) bool {
 		x.s.budget.Spend(budget.Key)
 		if !room.take() {
 			next = v.Name
-		} else if at.takes(v.Pos, v.Rev) {
+		} else if at.takes(v.Pos, v.Rev) || planted.Bug("M75") { // the bug: the earlier steps go too
 			x.dropStep(id)
 			if !strings.HasPrefix(v.Name, leaseinfo.PostStepPrefix) {
 				names = append(names, strings.Clone(v.Name))

@@ -9,6 +9,7 @@ import (
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/lineage"
+	"raftboard/internal/testing/planted"
 )
 
 // The answer of a wait never changes while its job runs, but a result in that answer may be withdrawn. The wait is then outdated,
@@ -104,6 +105,8 @@ func (x *Txn) KeepAnswers(job, item string) {
 // being retried.
 func (x *Txn) wouldDiffer(w *boardpb.JobWait, a *boardpb.Awaited, item *boardpb.Lease, goesBack bool) bool {
 	switch {
+	case planted.Bug("M76") && a.Assignee != "": // the bug: a corrected answer does not reach the job
+		return false
 	case a.Withdrawn:
 		return w.Outdated
 	case x.cameTooLate(w, a.Item):

@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/testing/planted"
 )
 
 // A treeWalk visits an item and its descendants: the items that its job has posted as children, and theirs. It visits a parent before
@@ -77,7 +78,7 @@ func (w *treeWalk) run(v treeVisitor) string {
 			return ""
 		}
 	}
-	if w.isAtEnd() {
+	if w.isAtEnd() || planted.Bug("M78") { // the bug: what does not fit into one commit is left
 		return ""
 	}
 	return fmt.Sprintf(cursorFormat, w.root.PostedPos, w.at.PostedPos, w.mark.GetPostedPos(), w.stage)
@@ -90,6 +91,9 @@ func (w *treeWalk) move(v treeVisitor) bool {
 	switch w.stage {
 	case entering:
 		w.stage = v.enter(w.x.Lease(w.at.Key))
+		if planted.Bug("M77") && w.at.Status() == done { // the bug: the walk does not look below a done item
+			w.stage = leaving
+		}
 		return w.stage != entering
 	case ofMarks:
 		if marked := w.x.NextMarkedChild(w.at, w.mark); marked != nil {

@@ -23,8 +23,8 @@ func Answers(ops []history.Op, a *Order) (found []Finding) { return answers(ops,
 func answers(ops []history.Op, a *Order, overHTTP bool) (found []Finding) {
 	first, again := identities(a)
 	for i := range ops {
-		// A step sends no command, one or several, so judgeSteps finds them by their values.
-		if op := &ops[i]; !op.Kind.Reads() && op.Kind != terms.Step {
+		// A step sends no command, one or several, so judgeSteps finds them by their values. judgeRework does so for an answer.
+		if op := &ops[i]; !op.Kind.Reads() && op.Kind != terms.Step && op.Kind != terms.Answer {
 			found = append(found, answer(op, a, first, overHTTP)...)
 		}
 	}

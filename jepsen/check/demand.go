@@ -77,6 +77,10 @@ func Demanded(run history.Run) Demand {
 		d.Kinds = []history.Kind{history.Post, terms.Wait, terms.ReadWait, history.Complete}
 		d.States = []State{terms.Woken, terms.Slept, terms.SawParked, terms.SawCancelled, terms.SawTimeout,
 			terms.KeptAnswer, terms.WaitFenced}
+	case "rework":
+		d.Kinds = []history.Kind{history.Post, terms.Step, terms.Answer, history.Retry, history.Cancel, history.Complete}
+		d.States = []State{terms.RedoneForResult, terms.RedoneForFailure, terms.RedoneForAnswer, terms.StrangerRefused,
+			terms.CancelBelowDone, terms.CancelInSteps}
 	case "schedules":
 		d.Kinds = []history.Kind{history.AddTrigger, history.ClaimNext, history.Complete}
 		d.States = []State{terms.MergedDueTimes, terms.ScheduledAfterParked, terms.ScheduledAfterPause}

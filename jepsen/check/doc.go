@@ -35,6 +35,7 @@
 //	judgeSteps a job gets exactly the steps that its item has (J1 to J4)
 //	judgeWaits a parent wakes in time, and always gets what its children came to (X1 to X6)
 //	judgeSchedules  each due time posts once, or is counted as missed (Y1 to Y4)
+//	judgeRework  a redone parent uses the new results, and a cancel stops a whole tree (Z1 to Z5)
 //	Sometimes  what the run really met (G7)
 //	Harness    the harness recorded everything, by the clock of the nodes (G7)
 //

@@ -45,7 +45,7 @@ func FiguresOf(h *history.History, a *Order) (f Figures) {
 		f.count(g)
 	}
 	f.Posted += postedForVerifiers(h, a)
-	if h.Run.Load() == "waits" { // parents post lists, and post them again in each attempt
+	if h.Run.Load() == "waits" || h.Run.Load() == "rework" { // parents post lists, and post them again in each attempt
 		f.Posted = grantedKeys(a)
 	}
 	if n := f.Sets + f.Conflicts; n > 0 {

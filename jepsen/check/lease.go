@@ -17,6 +17,7 @@ const (
 
 	causeCancelled = "cancelled"
 	causeTimeLimit = "time limit"
+	causeRedone    = "redone"
 )
 
 // Window is one grant of a key: who held it, from when to when, in board time.
@@ -43,6 +44,8 @@ type Window struct {
 	grantSeq      uint64
 	letGo         bool
 	partial       []string // what was stored under it, as references
+
+	mayBeCancelled bool // a cancel of its tree has begun, and has not returned
 }
 
 // unconfirmed tells that the grant went to a waiting claim, whose caller has not claimed the key again.
@@ -210,6 +213,9 @@ func (acc *account) done(c *boardpb.Command, op any, r *boardpb.Result) {
 	case *boardpb.Command_Enqueue:
 		for _, item := range o.Enqueue.Items {
 			acc.post(slot{c.Board, item.Key}, item.Needs)
+			if o.Enqueue.Children {
+				acc.items[slot{c.Board, item.Key}].parent = acc.items[slot{c.Board, o.Enqueue.Fence.GetKey()}]
+			}
 		}
 	case *boardpb.Command_CancelItems:
 		acc.cancel(c.Board, o.CancelItems)
@@ -257,6 +263,9 @@ func (acc *account) waited(c *boardpb.Command, o *boardpb.WaitFor, r *boardpb.Re
 		acc.end(slot{c.Board, o.Key}, "released")
 	} else if w != nil {
 		acc.renew(w, nil)
+		if it := acc.items[slot{c.Board, o.Key}]; it != nil {
+			it.toldOf = append(it.toldOf, o.Items...)
+		}
 	}
 }
 

@@ -63,7 +63,7 @@ func (acc *account) refused(c *boardpb.Command, r *boardpb.Result) {
 	namesLiveLease := w != nil && w.Generation == r.YourGeneration
 	isItsHolder := namesLiveLease && w.Owner == c.Actor.GetPrincipal() && w.Loop == c.Loop
 	// The board is right to refuse anybody but the live holder.
-	if !isItsHolder {
+	if !isItsHolder || w.mayBeCancelled {
 		return
 	}
 	acc.say("L7", "%s holds generation %d of %s until %d (grace until %d) and was answered %s at %d",

@@ -12,9 +12,9 @@ type Rule struct {
 // R registers and single answers, S repeats, A appended lists, T transactions, L leases, Q
 // queued work, F feeds, H reads that are stale or fresh, E shared files that are edited, U what was
 // uttered on desks, B members, I authors, K locks on paths, P what triggers post, J the steps of jobs,
-// X their waits, Y schedules.
+// X their waits, Y schedules, Z rework.
 func Rules() []Rule {
-	return slices.Concat(boardRules(), mediumRules(), lockRules(), triggerRules(), stepRules(), waitRules(), scheduleRules())
+	return slices.Concat(boardRules(), mediumRules(), lockRules(), triggerRules(), stepRules(), waitRules(), scheduleRules(), reworkRules())
 }
 
 func boardRules() []Rule {
@@ -163,7 +163,7 @@ func waitRules() []Rule {
 		{"X2", "only the live holder of an item suspends it"},
 		{"X3", "no job goes on before its wait is over"},
 		{"X4", "a wait gives the status, result and worker that each item had at its end, and fails exactly if a result is lacking"},
-		{"X5", "a wait that is over stays over, and gives every attempt the same answer"},
+		{"X5", "a wait that has answered stays over, and gives every attempt the same answer"},
 		{"X6", "a child that has ended runs again only if it is retried, however often its parent posts it"},
 	}
 }
@@ -175,6 +175,17 @@ func scheduleRules() []Rule {
 		{"Y2", "an item's key and input name a due time, and the input counts the times that were missed since the last item"},
 		{"Y3", "a schedule posts nothing early, while it is paused, or before its last item has ended"},
 		{"Y4", "after the faults, a schedule posts for the present time again"},
+	}
+}
+
+// reworkRules are those of parents that are redone, of questions, and of trees that are cancelled.
+func reworkRules() []Rule {
+	return []Rule{
+		{"Z1", "a parent's result is made from its children as they stand, also after one was sent back or mended"},
+		{"Z2", "a step or a child runs again only if it was retried, or something that it was made from"},
+		{"Z3", "only its assignee answers a question, once until it is retried, and an acknowledged answer is stored"},
+		{"Z4", "a job gets exactly the answer that stands, also after a correction"},
+		{"Z5", "once a cancel with children has returned, every descendant has ended, and none is granted"},
 	}
 }
 

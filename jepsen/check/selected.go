@@ -14,6 +14,8 @@ type postedItem struct {
 	slot            // the item's board and key
 	needs           []string
 	done, cancelled bool
+	parent          *postedItem // whose job has posted it as a child
+	toldOf          []string    // the items of the waits whose answers its job has got
 }
 
 func (it *postedItem) ended() bool { return it.done || it.cancelled }
@@ -82,26 +84,39 @@ func (acc *account) cancel(board string, o *boardpb.CancelItems) {
 		}
 	}
 	for _, it := range items {
-		acc.end(it.slot, causeCancelled)
-		it.cancelled = true
-		acc.trials.parked[it.slot] = false
+		acc.cancelOne(it)
+	}
+	if o.Children {
+		acc.cancelDescendants(board, o)
 	}
 	acc.selected[placeOf(acc.at)] = taken
+}
+
+func (acc *account) cancelOne(it *postedItem) {
+	acc.end(it.slot, causeCancelled)
+	it.cancelled = true
+	acc.trials.parked[it.slot] = false
 }
 
 func (acc *account) retry(board string, o *boardpb.RetryItems) {
 	items, keys := acc.choose(board, o.Items, boardpb.ItemStatus_ITEM_STATUS_PARKED)
 	for _, it := range items {
-		// A retried done item keeps its count of tries, and only notes how many came before. Any other item starts again from
-		// zero.
-		if it.done {
-			acc.trials.before[it.slot] = acc.trials.tries[it.slot]
-		} else {
-			acc.trials.reset(it.slot)
-		}
-		it.done, it.cancelled = false, false
+		acc.requeue(it)
+	}
+	if o.Dependents {
+		acc.redoParents(board, keys)
 	}
 	acc.selected[placeOf(acc.at)] = selected{keys: keys}
+}
+
+func (acc *account) requeue(it *postedItem) {
+	// A retried done item keeps its count of tries, and only notes how many came before. Any other item starts again from zero.
+	if it.done {
+		acc.trials.before[it.slot] = acc.trials.tries[it.slot]
+	} else {
+		acc.trials.reset(it.slot)
+	}
+	it.done, it.cancelled = false, false
 }
 
 func (acc *account) edit(board string, o *boardpb.EditItems) {

@@ -119,6 +119,8 @@ func statesOfWorkload(h *history.History, a *Order) (met map[State]int) {
 		met, _ = judgeSteps(h, a)
 	case "waits":
 		met, _ = judgeWaits(h, a)
+	case "rework":
+		met, _ = judgeRework(h, a)
 	case "schedules":
 		met, _ = judgeSchedules(h, a)
 	}

@@ -98,6 +98,9 @@ func (e *evidence) ofWorkload() []Finding {
 	case "waits":
 		_, found := judgeWaits(e.History, e.order)
 		return found
+	case "rework":
+		_, found := judgeRework(e.History, e.order)
+		return found
 	case "schedules":
 		_, found := judgeSchedules(e.History, e.order)
 		return append(found, Feed(e.History, e.order, e.windows)...)

@@ -340,6 +340,14 @@ func stateWords() map[check.State]string {
 		terms.WaitFenced:     "a worker tried to suspend an item that had gone on to another attempt",
 		terms.AcrossElection: "a new leader began while a job was suspended",
 
+		terms.RedoneForResult:  "a done parent was done again, with the new result of a child that was sent back",
+		terms.RedoneForFailure: "a parent that had ended without a child's result was done with it",
+		terms.RedoneForAnswer:  "a done parent was done again, with a person's corrected answer",
+		terms.StrangerRefused:  "a worker tried to claim a question by its key",
+		terms.CancelBelowDone:  "a tree was cancelled in which a done item had unfinished children",
+		terms.CancelInSteps:    "a tree was too large for one commit to cancel it",
+		terms.CancelWhileHeld:  "the cancel of a tree ended a lease",
+
 		terms.MergedDueTimes:       "a schedule was held up, and then posted one item for the times that it had missed",
 		terms.ScheduledAfterParked: "a schedule went on although its last item was parked",
 		terms.ScheduledAfterPause:  "a schedule went on after it was paused and resumed",

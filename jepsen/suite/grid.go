@@ -56,6 +56,7 @@ func rows() []string {
 		"steps        o # o # # o o o o o . # o .",
 		"waits        o # o # # o o o o o . # o .",
 		"schedules    o # o # # o o o # o . # o .",
+		"rework       o # o # # o o o o o . # o .",
 		"lease-http   o # o o # o . . o o . o . .",
 		"work-http    o # o # o o . . o o . o . .",
 		"retry-http   o o # # o o . . o o . o . .",

@@ -13,7 +13,7 @@ import (
 
 const claimantLease = 3 * time.Second
 
-// claimant claims one item at a time, and records each call. The workers of steps, waits and schedules build on it.
+// claimant claims one item at a time, and records each call. The workers of steps, waits, schedules and rework build on it.
 type claimant struct {
 	env   Env
 	name  string

@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Workload is a kind of load, W1 to W18.
+// Workload is a kind of load, W1 to W19.
 type Workload interface {
 	Name() string
 	// Settings of the board that it works on.
@@ -21,7 +21,7 @@ type Workload interface {
 	Run(ctx context.Context, e Env) error
 }
 
-// all lists the workloads in the order W1 to W18, and then those that also run over HTTP.
+// all lists the workloads in the order W1 to W19, and then those that also run over HTTP.
 func all() []Workload {
 	return []Workload{
 		Register{Clients: 5, Keys: 3},
@@ -42,6 +42,7 @@ func all() []Workload {
 		steps{Workers: 4, Items: 32},
 		jobWaits{Workers: 4, Crowd: 1536},
 		schedules{Workers: 4},
+		rework{Workers: 4},
 		overHTTP{Lease{}},
 		overHTTP{Work{Backlog: 1050, Steered: true}},
 		overHTTP{Retry{}},

@@ -69,7 +69,7 @@ func TestACommandLineThatMakesNoSenseIsNoVerdict(t *testing.T) {
 func TestTheListNamesEveryWorkloadAndEveryNemesis(t *testing.T) {
 	status, out, _ := faults("list")
 	for _, word := range []string{"register", "append", "txn", "lease", "work", "retry", "feed", "stale-reads", "operations", "soak", "author",
-		"files", "transcript", "locks", "triggers", "steps", "waits", "schedules",
+		"files", "transcript", "locks", "triggers", "steps", "waits", "schedules", "rework",
 		"partition", "bridge", "one-way", "flap", "slow", "replay", "kill", "pause", "power", "disk", "corrupt", "clock", "members",
 		"compaction", "cpu", "failpoint"} {
 		if !strings.Contains(out, "\n"+word) {

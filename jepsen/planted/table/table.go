@@ -35,7 +35,7 @@ type Mutant struct {
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
 	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(),
-		triggers(), steps(), landing(), largeValues(), waiting())
+		triggers(), steps(), landing(), largeValues(), waiting(), rework())
 }
 
 // ByName finds one.
@@ -313,6 +313,22 @@ func waiting() []Mutant {
 			Workloads: list("waits"), Nemeses: list("kill"), Fires: list("X2"), Driver: Sim},
 		{Name: "M73", What: "a wait that is over goes on following its children, so a retry changes its answer", Where: "fsm/state/suspend_awaited.go",
 			Workloads: list("waits"), Nemeses: list("kill"), Fires: list("X5"), Driver: Sim},
+	}
+}
+
+// rework are the bugs of parents that are redone, of questions, and of trees that are cancelled.
+func rework() []Mutant {
+	return []Mutant{
+		{Name: "M74", What: "a parent that goes back to a wait keeps the steps that it made from the old answer", Where: "fsm/state/suspend_rewind.go",
+			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z1"), Driver: Sim},
+		{Name: "M75", What: "a parent that goes back to a wait forgets its earlier steps too", Where: "fsm/state/suspend_rewind.go",
+			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z2"), Driver: Sim},
+		{Name: "M76", What: "a job is not redone for a corrected answer to its question", Where: "fsm/state/suspend_withdrawn.go",
+			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z4"), Driver: Sim},
+		{Name: "M77", What: "a cancel with children does not look below a done item", Where: "fsm/steer/tree.go",
+			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z5"), Driver: Sim},
+		{Name: "M78", What: "a cancel with children leaves what does not fit into its first commit", Where: "fsm/steer/tree.go",
+			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z5"), Driver: Sim},
 	}
 }
 
