@@ -17,7 +17,7 @@ type Counter struct {
 	mu    sync.Mutex
 	calls map[string]int
 	steps map[string]string // the step that each goroutine is running
-	names sync.Map          // those of the named posts
+	names map[string]bool   // those of the named posts
 }
 
 type stepKey struct{}
@@ -101,8 +101,18 @@ func (c *Counter) Call(ctx context.Context, digest string) (string, error) {
 
 // TakeName implements [Job.TakeName].
 func (c *Counter) TakeName(name string) (giveBack func(), _ error) {
-	if _, taken := c.names.LoadOrStore(name, true); taken {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.names[name] {
 		return nil, ErrNameTaken
 	}
-	return func() { c.names.Delete(name) }, nil
+	if c.names == nil {
+		c.names = map[string]bool{}
+	}
+	c.names[name] = true
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.names, name)
+	}, nil
 }

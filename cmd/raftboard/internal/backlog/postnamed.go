@@ -16,7 +16,7 @@ func checkName(from fromFlags, identical bool) error {
 	case !from.post.Child:
 		return exitcode.Usagef("add --child; to choose an item's key, write: post KEY VALUE", "only a child has a --name")
 	case from.path != "":
-		return exitcode.Usagef("run this post in a step, which later runs skip: step NAME -- raftboard post --from …", "--name is for one child, and not for --from")
+		return exitcode.Usagef("leave out --name, and run this post as the command of a step, which later runs skip", "--name is for one child, and not for --from")
 	case identical:
 		return exitcode.Usagef("leave out --accept-identical", "a child with a --name may be posted again in any case")
 	}
