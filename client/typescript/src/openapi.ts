@@ -1130,6 +1130,7 @@ export type Previous = {
   generation: number;
   ended_by: string;
   ended_at?: string;
+  forgotten?: boolean;
   input_ref?: string;
   loop?: string;
   outdated_refs?: string[];
