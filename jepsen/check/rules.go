@@ -184,7 +184,7 @@ func reworkRules() []Rule {
 		{"Z1", "a parent's result is made from its children as they stand, also after one was sent back or mended"},
 		{"Z2", "a step or a child runs again only if it was retried, or something that it was made from"},
 		{"Z3", "only its assignee answers a question, once until it is retried, and an acknowledged answer is stored"},
-		{"Z4", "a job gets exactly the answer that stands, also after a correction"},
+		{"Z4", "a job gets exactly the answer that stands, also when it replaces an earlier one"},
 		{"Z5", "once a cancel with children has returned, every descendant has ended, and none is granted"},
 	}
 }

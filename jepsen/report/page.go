@@ -342,7 +342,7 @@ func stateWords() map[check.State]string {
 
 		terms.RedoneForResult:  "a done parent was done again, with the new result of a child that was sent back",
 		terms.RedoneForFailure: "a parent that had ended without a child's result was done with it",
-		terms.RedoneForAnswer:  "a done parent was done again, with a person's corrected answer",
+		terms.RedoneForAnswer:  "a done parent was done again, with a person's new answer",
 		terms.StrangerRefused:  "a worker tried to claim a question by its key",
 		terms.CancelBelowDone:  "a tree was cancelled in which a done item had unfinished children",
 		terms.CancelInSteps:    "a tree was too large for one commit to cancel it",

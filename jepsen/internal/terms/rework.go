@@ -19,7 +19,7 @@ type ParentResult struct {
 const (
 	RedoneForResult  = "parent redone for a new result"
 	RedoneForFailure = "parent redone for a mended child"
-	RedoneForAnswer  = "parent redone for a corrected answer"
+	RedoneForAnswer  = "parent redone for a new answer"
 	StrangerRefused  = "question refused to a stranger"
 	CancelBelowDone  = "cancel below a done child"
 	CancelInSteps    = "cancel of a tree in several steps"
