@@ -351,13 +351,11 @@ func TestAnAnswerToOneDraftDoesNotPassForAnother(t *testing.T) {
 	r.postChild("claims/c1", "")
 	r.wantWait(allParts, "suspended")
 	r.finishItem("claims/c1")
-	r.must("claim claims/p")
-	r.postChild("claims/c2", "")
-	r.refuses(boardpb.Code_CODE_WRONG_STATE, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
-	r.must(`op release {%s}`, r.leaseOfParent())
-	r.must("claim claims/p")
-	r.postChild("claims/c2", "")
-	r.refuses(boardpb.Code_CODE_WRONG_STATE, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
+	for range 2 {
+		r.must("claim claims/p")
+		r.wantField(r.postChild("claims/c2", ""), leaseinfo.FieldDifferingRun)
+		r.must(`op release {%s}`, r.leaseOfParent())
+	}
 }
 
 // pastItsChild is a board on which claims/p has got the result of claims/c1.
@@ -392,11 +390,11 @@ func TestARetryNamesAJobThatHasTheOldResultOrRedoesIt(t *testing.T) {
 			return r.apply(c).Tally
 		}
 		tally := retryFromOutside(`items {pattern: "claims/c1" statuses: ITEM_STATUS_DONE}`)
-		if !slices.Equal(tally.OutdatedKeys, []string{"claims/p"}) {
-			t.Error(tally)
+		// A sleeping job has stored nothing since, so it goes back by itself.
+		if slices.Equal(tally.OutdatedKeys, []string{"claims/p"}) == (then == "sleeps") {
+			t.Error(then, tally)
 		}
 		r.finishItem("claims/c1")
-		// A sleeping job has stored nothing since, so it has gone back by itself.
 		tally = retryFromOutside(`items {pattern: "claims/c1"} dependents: true`)
 		if isRedone := tally.Dependents == 1; isRedone != (then == "runs") || tally.Outdated != 0 {
 			t.Error(then, tally)

@@ -31,7 +31,7 @@ func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
 	w = proto.CloneOf(w)
 	w.State = waitInterrupted
 	// Clear all that says how the wait ended, and what the job did afterwards.
-	w.OverRev, w.AnsweredGeneration = 0, 0
+	w.OverRev, w.AnsweredGeneration, w.AnsweredPos, w.Outdated = 0, 0, 0, false
 	w.Partial, w.GoneOnAt, w.Mended, w.JobRetried = false, 0, false, false
 	return w
 }
@@ -54,7 +54,7 @@ func (f *forking) awaited() {
 		// at the item anew when the job asks again.
 		if mayBeNewer {
 			a = &boardpb.Awaited{Key: a.Key, Name: a.Name, Item: a.Item, Generation: a.Generation, Rev: a.Rev, Assignee: a.Assignee,
-				InputSum: a.InputSum, RepeatedGeneration: a.RepeatedGeneration, Step: a.Step, ReachedMs: a.ReachedMs}
+				InputSum: a.InputSum, RepeatedGeneration: a.RepeatedGeneration, Step: a.Step, ReachedMs: a.ReachedMs, Pos: a.Pos}
 		}
 		for _, ref := range pinnedRefs(a) {
 			f.pinned(splitRef(ref))
@@ -144,6 +144,7 @@ func isWellFormed(w *boardpb.JobWait) bool {
 	areDistinct := len(slices.Compact(slices.Sorted(slices.Values(w.Patterns)))) == len(w.Patterns)
 	hasPatterns := areDistinct && len(w.Patterns) <= leaseinfo.MaxWaitPatterns && !slices.ContainsFunc(w.Patterns, isNoPattern)
 	namesFit := max(len(w.Name), len(w.DoubtfulWait)) <= boardpb.MaxStepNameBytes && max(len(w.NewestWork), len(w.KeptWork)) <= maxWorkNameBytes
+	namesFit = namesFit && len(w.OutdatedBy) <= MaxKeyBytes && len(w.Forgotten) <= maxForgottenNames
 	hasIdentity := namesFit && !strings.Contains(w.Name, "\x00") && w.Generation > 0
 	hasTimes := within(w.UntilTMs) && w.WallMs >= 0 && w.WallMs <= lastWallMs
 	return hasPatterns && hasIdentity && hasTimes
