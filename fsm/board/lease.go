@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/retryfor"
+	"raftboard/internal/testing/planted"
 )
 
 // constant: the operations on a lease that exists.
@@ -116,7 +117,8 @@ func inTheWay(x *state.Txn, o *boardpb.Claim) (first *boardpb.Result) {
 func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 	l := x.Lease(key)
 	me := callerOf(x)
-	if l.Pending() && !l.MayGoTo(me.principal) {
+	anybodyAnswers := planted.Bug("M79") && l.GetQuestion() // the bug: a question goes to whoever names its key
+	if l.Pending() && !l.MayGoTo(me.principal) && !anybodyAnswers {
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: boardpb.FieldAssigned, Holder: l.Assignee}
 	}
 	if l.Pending() && l.HasAttachments && !x.Command().TakesAttachments && !me.holds(l) {

@@ -121,10 +121,8 @@ func (x *Txn) goBack(l *boardpb.Lease) {
 
 // reopenWait stores w, which must be a copy, as a wait that begins anew, and forgets what its job has made since the old answer.
 func (x *Txn) reopenWait(w *boardpb.JobWait) {
-	if at := cutAtAnswer(w); w.AnsweredGeneration > 0 && !handsOnAnyResult(x) {
-		if w.Outdated || hasWorkFrom(x.JobWait(w.Key, ""), at) {
-			x.rewind(w.Key, at)
-		}
+	if w.AnsweredGeneration > 0 && !handsOnAnyResult(x) {
+		x.rewind(w.Key, cutAtAnswer(w))
 	}
 	x.forgetDoubtsOf(w)
 	w.State = waitInterrupted

@@ -37,7 +37,11 @@ func (x *Txn) noteWithdrawnResult(w *boardpb.JobWait, key string) {
 		return
 	}
 	a, item := x.Awaited(w.Key, w.Name, key), x.Lease(key)
-	if a.GetStatus() != awaitedDone || a.Withdrawn || stands(a, item) {
+	isWithdrawn := a.GetStatus() == awaitedDone && !a.Withdrawn && !stands(a, item)
+	// A retry with dependents redoes only the jobs that have got a failure. Any other job must not get it afterwards.
+	hadFailed := a.GetStatus() == boardpb.Awaited_STATUS_PARKED || a.GetStatus() == boardpb.Awaited_STATUS_CANCELLED
+	isMendedUnread := hadFailed && w.AnsweredGeneration == 0 && x.endingOf(item) != a.Status
+	if !isWithdrawn && !isMendedUnread {
 		return
 	}
 	if x.cameTooLate(w, key) {
@@ -46,7 +50,7 @@ func (x *Txn) noteWithdrawnResult(w *boardpb.JobWait, key string) {
 	if w.AnsweredGeneration == 0 { // no run has got the answer, so the wait simply goes on
 		w = proto.CloneOf(w)
 		x.forgetDoubtsOf(w)
-		w.State, w.OverRev = waitInterrupted, 0
+		w.State, w.OverRev, w.Mended = waitInterrupted, 0, false
 		x.putJobWait(w)
 		return
 	}

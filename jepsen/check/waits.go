@@ -39,7 +39,7 @@ type jobWait struct {
 	outdatedAt uint64 // the first log entry that changed one of the wait's items after seenOver was set; 0 if none did
 
 	answered bool // an attempt has been told that the wait is over, so its answer is fixed
-	// mayGoOn says that the wait was over, but lost a result before any attempt was told. The board may have woken the job by
+	// mayGoOn says that the wait was over, but one of its items was retried before any attempt was told. The board may have woken the job by
 	// then, and suspends it again when it comes to the wait.
 	mayGoOn bool
 }
@@ -133,7 +133,7 @@ func (c *waitCheck) change(r *history.Applied, item terms.WaitRow) {
 	was := c.items[item.Key]
 	c.items[item.Key] = item
 	for _, w := range c.waitsFor[item.Key] {
-		if was.Status == terms.Done && !w.answered {
+		if was.Status != "" && !w.answered {
 			w.withdraw(was)
 		}
 		if w.seenOver {

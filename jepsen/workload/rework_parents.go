@@ -68,11 +68,7 @@ func (p *person) correct(ctx context.Context, kind correction, round int) {
 		p.answer(ctx, child, `"one too many"`)
 	}
 	p.awaitStatus(ctx, child, childEnds)
-	moment := round % moments
-	if moment == afterTheChild && kind.hasBadChild() { // a wait keeps a failure that its job has yet to read
-		moment = afterItsAnswer
-	}
-	switch moment {
+	switch round % moments {
 	case afterTheParent:
 		p.awaitStatus(ctx, parent, parentEnds)
 	case afterItsAnswer:

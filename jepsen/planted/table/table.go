@@ -329,6 +329,8 @@ func rework() []Mutant {
 			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z5"), Driver: Sim},
 		{Name: "M78", What: "a cancel with children leaves what does not fit into its first commit", Where: "fsm/steer/tree.go",
 			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z5"), Driver: Sim},
+		{Name: "M79", What: "a question goes to whoever claims it by its key", Where: "fsm/board/lease.go",
+			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z3"), Driver: Sim},
 	}
 }
 
