@@ -39,6 +39,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 	own["raftboard/internal/worker/diskname"] = true
 	own["raftboard/internal/keys/itemname"] = true
 	own["raftboard/internal/fsm/leaseinfo"] = true
+	own["raftboard/internal/fsm/lineage"] = true
 	own["raftboard/internal/format/marktext"] = true
 	own["raftboard/internal/format/duetime"] = true
 	own["raftboard/internal/format/filearchive"] = true

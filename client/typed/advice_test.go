@@ -173,7 +173,7 @@ func TestResultsRefusesToLeaveOutItemsThatAreNotDone(t *testing.T) {
 	wantError(t, typed.Post(ctx, board, "claims/b", 2), nil)
 	var got []any
 	for result, err := range typed.Results[int](ctx, board, "claims/*") {
-		wantWords(t, err, "1 unfinished", "PartialResults")
+		wantWords(t, err, "1 ready", "PartialResults")
 		got = append(got, result.Key, errors.Is(err, client.ErrPartial))
 	}
 	for result, err := range typed.PartialResults[int](ctx, board, "claims/*") {
