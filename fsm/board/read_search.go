@@ -20,7 +20,7 @@ const maxSearchText = 256
 type SearchFilter struct {
 	Pattern     string
 	Text        string // in the key, a kept version or the reason of the last failure, in any letter case
-	Status      string // the word of an ItemStatus, "stalled", "retrying", "looping" or "outdated"
+	Status      string // the word of an ItemStatus, "stalled", "retrying", "looping", "outdated" or "lacks_input"
 	Holder      string
 	Count       bool // count all matches, instead of stopping at the end of the page
 	OldestFirst bool // return the items that were claimed longest ago, in one page
@@ -129,13 +129,16 @@ type search struct {
 func newSearch(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool, review func(*boardpb.ItemReview) bool) (s *search, r *boardpb.Result) {
 	s = &search{SearchFilter: f, failure: failure, review: review, b: b, status: boardpb.ItemStatus(boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(f.Status)])}
 	s.Text = strings.ToLower(f.Text)
-	if f.Status == "stalled" {
+	switch f.Status {
+	case "stalled":
 		s.status = boardpb.ItemStatus_ITEM_STATUS_HELD
+	case "lacks_input":
+		s.status = boardpb.ItemStatus_ITEM_STATUS_PARKED
 	}
 	knownStatus := s.status != 0 || slices.Contains([]string{"", "retrying", "looping", "outdated"}, f.Status)
 	switch {
 	case !knownStatus && review == nil:
-		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, looping, outdated, parked, cancelled and done", clip(f.Status))
+		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, looping, outdated, parked, lacks_input, cancelled and done", clip(f.Status))
 	case len(f.Text) > maxSearchText:
 		r = bad("text", "%d bytes; at most %d", len(f.Text), maxSearchText)
 	case f.OldestFirst && (f.Status == "" || f.After != ""):
@@ -188,6 +191,7 @@ func (s *search) acceptsItem(key string, l *boardpb.Lease) bool {
 		s.Status == "stalled" && !s.stalled(l),
 		s.Status == "retrying" && !state.Retrying(l),
 		s.Status == "outdated" && !lineage.IsOutdated(l),
+		s.Status == "lacks_input" && !l.Lineage.GetLacksInput(),
 		s.Status == "looping" && !isLooping(s.b, l):
 		return false
 	case s.failure != nil:

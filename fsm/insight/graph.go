@@ -6,6 +6,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/marktext"
 )
 
 const (
@@ -31,6 +32,26 @@ type Node struct {
 	MorePrerequisites, MoreDependents uint64                   // direct neighbours that the graph leaves out
 
 	lease *boardpb.Lease
+}
+
+// Standing is the word for an item whose result or saved work no longer stands, or for a pattern with such items. Otherwise it is "".
+func (n *Node) Standing(b *state.Board) string {
+	if n.Counts == nil {
+		return marktext.Standing(n.lease)
+	}
+	p, _ := state.ParsePattern(n.Key)
+	switch w := board.WithdrawnOf(b, p); {
+	case w.Outdated+w.OutdatedJobs > 0:
+		return marktext.WordOutdated
+	case w.Invalidated > 0:
+		return marktext.WordInvalidated
+	}
+	return ""
+}
+
+// Incomplete tells whether the node is a done item whose result was made without some of its input.
+func (n *Node) Incomplete() bool {
+	return n.Status == done && marktext.IsIncomplete(n.lease, n.lease.Lineage.GetGaps())
 }
 
 // Edge says that To waits for From: until it is done, or with After until it has ended in any way.

@@ -3209,6 +3209,8 @@ type GraphNode struct {
 	Counts            *pb.NamespaceCounts    `protobuf:"bytes,4,opt,name=counts,proto3" json:"counts,omitempty"`
 	MorePrerequisites uint64                 `protobuf:"varint,5,opt,name=more_prerequisites,json=morePrerequisites,proto3" json:"more_prerequisites,omitempty"` // direct ones that are left out, at level 0 and below
 	MoreDependents    uint64                 `protobuf:"varint,6,opt,name=more_dependents,json=moreDependents,proto3" json:"more_dependents,omitempty"`          // the same, at level 0 and above
+	Standing          string                 `protobuf:"bytes,7,opt,name=standing,proto3" json:"standing,omitempty"`                                             // "outdated" or "invalidated"; a pattern has that of some of its items
+	Incomplete        bool                   `protobuf:"varint,8,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                        // the item's result was made without some of its input
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3283,6 +3285,20 @@ func (x *GraphNode) GetMoreDependents() uint64 {
 		return x.MoreDependents
 	}
 	return 0
+}
+
+func (x *GraphNode) GetStanding() string {
+	if x != nil {
+		return x.Standing
+	}
+	return ""
+}
+
+func (x *GraphNode) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
 }
 
 // GraphEdge says that the node to waits for the node from.
@@ -14003,14 +14019,18 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x0enewest_wall_ms\x18\a \x01(\x03R\fnewestWallMs\"k\n" +
 	"\vGraphAnswer\x12-\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x17.raftboard.v1.GraphNodeR\x05nodes\x12-\n" +
-	"\x05edges\x18\x02 \x03(\v2\x17.raftboard.v1.GraphEdgeR\x05edges\"\x80\x02\n" +
+	"\x05edges\x18\x02 \x03(\v2\x17.raftboard.v1.GraphEdgeR\x05edges\"\xbc\x02\n" +
 	"\tGraphNode\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\x05R\x05level\x126\n" +
 	"\x06status\x18\x03 \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x12;\n" +
 	"\x06counts\x18\x04 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12-\n" +
 	"\x12more_prerequisites\x18\x05 \x01(\x04R\x11morePrerequisites\x12'\n" +
-	"\x0fmore_dependents\x18\x06 \x01(\x04R\x0emoreDependents\"E\n" +
+	"\x0fmore_dependents\x18\x06 \x01(\x04R\x0emoreDependents\x12\x1a\n" +
+	"\bstanding\x18\a \x01(\tR\bstanding\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\b \x01(\bR\n" +
+	"incomplete\"E\n" +
 	"\tGraphEdge\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x14\n" +

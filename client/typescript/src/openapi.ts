@@ -576,8 +576,10 @@ export type GraphNode = {
   key: string;
   level: number;
   counts?: Counts;
+  incomplete?: boolean;
   more_dependents?: number;
   more_prerequisites?: number;
+  standing?: string;
   status?: string;
 };
 

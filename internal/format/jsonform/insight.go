@@ -55,6 +55,8 @@ func graphNode(n *wirepb.GraphNode) Object {
 	default:
 		o.Add("status", n.Status.Word())
 	}
+	o.AddSet("standing", n.Standing)
+	o.AddSet("incomplete", n.Incomplete)
 	o.AddSet("more_prerequisites", n.MorePrerequisites)
 	o.AddSet("more_dependents", n.MoreDependents)
 	return o

@@ -22,7 +22,7 @@ func insightRoutes() group {
 		"Preview":        "text bytes:int truncated?:bool ref? gone?:bool withheld?:bool ...Mark",
 		"FailureGroup":   "id reason count:int parked:int example:FailureExample time?:time",
 		"FailureExample": "key reason",
-		"GraphNode":      "key level:int status? counts?:Counts more_prerequisites?:int more_dependents?:int",
+		"GraphNode":      "key level:int status? standing? incomplete?:bool counts?:Counts more_prerequisites?:int more_dependents?:int",
 		"GraphEdge":      "from to kind",
 		"Worker":         "name held:int waiting:int done:int failed:int per_second:number last_seen?:time last_error?:WorkerError processes?:[ProcessRow]",
 		"WorkerError":    "key time:time ...Preview",

@@ -70,7 +70,7 @@ func search(q *request, in *struct {
 	itemPage
 	Pattern     string `query:"pattern" doc:"The default is every key."`
 	Text        string `query:"text" doc:"Up to 256 bytes to find, in any letter case, in the key, a kept version or the reason of the last failure."`
-	Status      string `query:"status" enum:"ready delayed blocked held stalled retrying looping outdated parked cancelled done landing held_up" doc:"A stalled item is held with less than half of its lease left. A retrying one is unfinished after an earlier attempt. A looping one was sent back by jobs at least five times, and its review goes on. An outdated one waits to be redone or accepted. Under work --git, landing finds what waits to land, and held_up what cannot land now."`
+	Status      string `query:"status" enum:"ready delayed blocked held stalled retrying looping outdated parked lacks_input cancelled done landing held_up" doc:"A stalled item is held with less than half of its lease left. A retrying one is unfinished after an earlier attempt. A looping one was sent back by jobs at least five times, and its review goes on. An outdated one waits to be redone or accepted. lacks_input finds those that are parked because an input is gone or invalidated. Under work --git, landing finds what waits to land, and held_up what cannot land now."`
 	Holder      string `query:"holder" doc:"Only what this principal holds or has completed."`
 	Failure     string `query:"failure" doc:"Only the items of the group with this id in GET /failures."`
 	Previews    bool   `query:"previews" doc:"Add the start of each input, result or value, and the end of each error. Results and values then count as read."`
