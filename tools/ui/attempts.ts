@@ -159,10 +159,10 @@ export function attemptTests() {
       for (const item of [name, `${name}-report`]) await board.finish(item, "scout", "complete", { result: 1 });
       const page = await open(t, `redo/item?key=claims/${name}`);
       await button(page, `Retry claims/${name}`).click();
-      await see(page.getByRole("dialog"), `1 dependent that used the old result: claims/${name}-report.`);
+      await see(page.getByRole("dialog"), `1 dependent made from the old result: claims/${name}-report.`);
       await page.getByLabel("Also redo").setChecked(redo);
       await audit(page, "retry-dependents");
-      await confirm(page, redo ? "and 1 dependent." : "Left alone:");
+      await confirm(page, redo ? "and 1 dependent." : "Now outdated:");
       assert.equal(await board.status(`${name}-report`), redo ? "blocked" : "done");
     }
     const page = await open(t, "redo/item?key=claims/kept");

@@ -9,6 +9,7 @@ import { attemptTests } from "./attempts.ts";
 import { blackboardTests } from "./blackboard.ts";
 import { newBoard, numbered, researchBoard } from "./boards.ts";
 import { api, binary, createToken, eventually, kill, nodes, openTab, operator, origin, shutDown, start, untilHealthy } from "./harness.ts";
+import { outdatedTests } from "./outdated.ts";
 import { parentTests } from "./parents.ts";
 import { steeringTests } from "./steering.ts";
 import { teamTests } from "./team.ts";
@@ -148,6 +149,7 @@ test("a bulk action covers all pages of the filter, and only the count that was 
 
 waitTests(); // They need an empty "Needs you", and later tests leave a full board, of which the whole cluster warns.
 parentTests();
+outdatedTests();
 blackboardTests();
 steeringTests();
 teamTests();

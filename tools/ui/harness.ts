@@ -93,7 +93,7 @@ export async function api(path: string, body?: unknown, agent = "planner", metho
 export const untilHealthy = () =>
   eventually(async () => {
     const { can_lose, level } = await api("cluster");
-    assert.ok(can_lose === 1 && level >= 6);
+    assert.ok(can_lose === 1 && level >= 7);
   });
 await untilHealthy();
 

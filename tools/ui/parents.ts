@@ -13,7 +13,7 @@ const MARKUP = '<img src="x"> Publish the report?';
 const parts = (count: number, more = {}) => numbered("claims/part/p", count).map((key, value) => ({ key, value, ...more }));
 
 /** Posts an item, and acts as its job: it posts the children, and waits for them. */
-async function suspend(call: Call, key: string, children: Child[], wait: object) {
+export async function suspend(call: Call, key: string, children: Child[], wait: object) {
   await call("items", { items: [{ key, value: "the nightly report" }] });
   const { lease } = await call("claims", { key, ttl_ms: 600_000 });
   for (let i = 0; i < children.length; i += 250) await call(`items?lease=${lease}`, { items: children.slice(i, i + 250), child: true });
@@ -98,7 +98,7 @@ export function parentTests() {
     await see(page.getByRole("dialog"), /claims\/part\/p-0.*and 2 more/);
     await audit(page, "children-left");
     assert.equal(await status("part/p-9"), "ready");
-    await confirm(page, "Cancelled 12 child items.");
+    await confirm(page, "Cancelled 12 descendants.");
     assert.deepEqual([await status("part/p-9"), await status("kept")], ["cancelled", "ready"]);
 
     await button(page, "Cancel all blocked").click();
@@ -106,7 +106,7 @@ export function parentTests() {
     await button(page, "Close").click();
     await go(page, "orphans/item?key=claims/other");
     await button(page, "Cancel children").click();
-    await confirm(page, "Cancelled 1 child item.");
+    await confirm(page, "Cancelled 1 descendant.");
     assert.equal(await status("kept"), "cancelled");
   });
 

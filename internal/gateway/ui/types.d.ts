@@ -61,7 +61,7 @@ declare global {
   type Waits = Answer<"getWaits">;
   /** The dashboard reads `total` only after it has asked for a count. */
   type Matches = Partial<Answer<"search">> & Required<Answer<"search", "matches" | "total">>;
-  /** What a cancel, a retry or an edit has done. */
+  /** What a cancel, a retry, an edit or an accept has done. */
   type Steered = Answer<"cancelItems"> & Answer<"retryItems"> & Answer<"editItems">;
 
   // Workers and their attempts.
@@ -109,8 +109,16 @@ declare global {
   };
   /** A row in the table of queues. Its pattern is that of a namespace or of a rule. */
   type QueueRow = { pattern: string; counts: Queue; rule?: Rule; forecast?: Forecast };
-  /** The record that is open on the screen Board: a version, a message or a file. `home` leads to the screen that it belongs to. */
-  type Opened = Omit<Entry, "key" | "version" | "bytes" | "t_ms"> & { ref: string; note?: string; home: [label: string, href?: string] };
+  /**
+   * The record that is open on the screen Board: a version, a message or a file. `home` leads to the screen that it belongs to.
+   * `item` is the key of the item whose result it may be.
+   */
+  type Opened = Omit<Entry, "key" | "version" | "bytes" | "t_ms"> & {
+    ref: string;
+    note?: string;
+    item?: string;
+    home: [label: string, href?: string];
+  };
   /** The items that jobs have assigned to the user and to other people, oldest first. They are not read again before `restsUntil`. */
   type Asks = { mine: AwaitedRow[]; others: AwaitedRow[]; restsUntil: number };
   /** The question in one of the items of `Asks`. */

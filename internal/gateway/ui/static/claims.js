@@ -6,8 +6,9 @@ import { landingNote, waitsToLand } from "./landing.js";
 import { lastLine, previewOf } from "./previews.js";
 import { retriesText } from "./retries.js";
 import { href } from "./route.js";
+import { standingReason } from "./standing.js";
 import { suspendedAt, waitName, waitSentence, waitStatus } from "./waits.js";
-import { age, badge, html, refLink } from "./widgets.js";
+import { age, badge, html, itemsLink, refLink } from "./widgets.js";
 
 /** @param {Claim} [claim] */
 const isHeldUp = (claim) => claim?.landing?.stage === "held_up";
@@ -20,7 +21,14 @@ export const jobNotes = (claim) => [
 
 /** @param {Match} match */
 export const statusBadge = ({ claim, stalled }) =>
-  claim && badge(stalled ? "stalled" : isHeldUp(claim) ? "held_up" : (waitStatus(claim) ?? claim.status));
+  claim && [
+    badge(stalled ? "stalled" : isHeldUp(claim) ? "held_up" : (claim.standing ?? waitStatus(claim) ?? claim.status)),
+    claim.incomplete && !claim.standing && [" ", badge("incomplete")],
+  ];
+
+/** Such as "3 held-up items". @param {number} count @param {string} status A status of the search. */
+export const itemsOfStatus = (count, status) =>
+  status === "lacks_input" ? `${plural(count, "item")} with a missing input` : plural(count, `${visible(status).replace("_", "-")} item`);
 
 /** @param {Match} match */
 export const holderLink = ({ claim }) =>
@@ -41,6 +49,7 @@ export const leaseLeft = ({ claim, stalled }) =>
  */
 export function reasonOf(claim) {
   if (claim?.status === "cancelled") return visible(claim.reason);
+  if (claim?.lacks_input) return lastLine(claim.reason); // the board has parked it, so its earlier attempts do not say why
   // An attempt that ended because its job waits for something has no error to show.
   if (suspendedAt(claim?.previous?.[0])) return claim?.status === "parked" ? lastLine(claim.reason) : "";
   const prefersAttemptReason = claim?.status === "parked" || (claim?.ended_by === "released" && claim.status !== "held");
@@ -61,7 +70,8 @@ export const heldBack = (claim) =>
   claim?.held_back && html`<a class="key" href=${href("queues")}>${claim.rule}</a> ${HELD_BACK[claim.held_back] ?? claim.held_back}`;
 
 /** @param {Claim} claim */
-function waitsFor({ unmet_needs, blocked_by, after }) {
+function waitsFor({ unmet_needs, blocked_by, after, held_up_by }) {
+  if (held_up_by) return html`Stuck behind an outdated result of ${itemsLink(held_up_by)}`;
   const [first, ...more] = blocked_by ?? after ?? [];
   if (unmet_needs || !first) return `Waits for ${plural(unmet_needs ?? 0, "item")}`;
   return `Runs after ${first}${more.length ? ` and ${more.length} more` : ""}`;
@@ -79,11 +89,13 @@ function written({ key, version, value, summary, author, time }) {
 function state(match) {
   const { claim } = match;
   const reason = reasonOf(claim) && html`: <bdi>${reasonOf(claim)}</bdi>`;
+  if (claim?.standing) return standingReason(claim);
   if (claim && waitStatus(claim)) return waitSentence(claim);
   switch (claim?.status) {
     case "held":
       return html`Held by ${holderLink(match)}${claim.running?.process?.host && ` on ${claim.running.process.host}`} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && `, not renewed. The lease ends in ${duration(claim.expires_in_ms ?? 0)}`}.`;
     case "parked":
+      if (claim.lacks_input) return reasonOf(claim).replace(/^i/, "I"); // the reason begins with "it"
       return html`${claim.attempts ? `After ${plural(claim.attempts, "attempt")}` : "Not started"}${reason}`;
     case "cancelled":
       return reasonOf(claim).replace(/^c/, "C"); // the reason begins with "cancelled"
@@ -104,7 +116,7 @@ function state(match) {
 }
 
 /** @param {Match} match */
-function details(match) {
+export function itemDetails(match) {
   const { status, retried, acquired_at, ended_at, last_failure: failure, for: assignee } = match.claim ?? {};
   const notes = [
     status === "done" && html`Completed by ${holderLink(match)} · ${period(acquired_at, ended_at, true)}`,
@@ -126,6 +138,6 @@ export const keyAndInput = (match) =>
 export const ITEM_COLUMNS = [
   ["Status", statusBadge, "status"],
   ["Key and input", keyAndInput, "item"],
-  ["Result or state", details, "text"],
+  ["Result or state", itemDetails, "text"],
   ["Action", itemActions, "action"],
 ];

@@ -34,10 +34,11 @@ function leftOutText({ level, more_prerequisites, more_dependents }) {
 
 /** A node is an item, which has a status, or a pattern of keys, which has counts instead. @param {GraphNode} node @returns {Box} */
 function boxOf(node) {
-  const { key, level, status, counts } = node;
-  const state = status ?? (counts ? doneText(counts) : "pattern");
+  const { key, level, status, standing, incomplete, counts } = node;
+  const itemWord = standing ?? (incomplete ? "incomplete" : status);
+  const state = counts ? `${doneText(counts)}${standing ? `, some ${standing}` : ""}` : (itemWord ?? "pattern");
   const word = state + leftOutText(node);
-  return { id: key, level, label: shortened(key), word, tone: toneOf(status ?? ""), href: hrefOfItems(key) };
+  return { id: key, level, label: shortened(key), word, tone: toneOf(itemWord ?? ""), href: hrefOfItems(key) };
 }
 
 /** Adds a box for the direct neighbours that are left out on each side. @param {Graph} graph */

@@ -43,7 +43,8 @@ export function previewOf(preview) {
 }
 
 /** @param {Matches} found */
-const signature = ({ matches }) => matches.map(({ key, version, claim }) => [key, version, claim?.generation, claim?.status]).join();
+const signature = ({ matches }) =>
+  matches.map(({ key, version, claim }) => [key, version, claim?.generation, claim?.status, claim?.standing]).join();
 
 /**
  * Whether a record may have been marked as wrong since `rev`. That changes the warnings on rows that otherwise stay the same.
@@ -62,8 +63,9 @@ const mayBeInvalidatedAfter = (get, rev, keys) =>
  * @param {Get} get @param {Params} query @param {Matches} [previous] @param {string[]} [keys] @returns {Promise<Matches>}
  */
 export async function searchWithPreviews(get, query, previous, keys) {
-  // Items of any status but "done" have no result to show, so their previews can be read each time.
-  if (!previous || (query.status && query.status !== "done")) return get("search", { ...query, count: true, previews: true });
+  // Items of any status but these have no result, so their previews can be read each time.
+  const mayHaveResults = !query.status || query.status === "done" || query.status === "outdated";
+  if (!previous || !mayHaveResults) return get("search", { ...query, count: true, previews: true });
   /** @type {Matches} */
   const found = await get("search", { ...query, count: true });
   const changed =

@@ -16,7 +16,7 @@ const ITEMS_SHOWN = 20;
  * @param {Claim} [claim]
  */
 export function waitStatus(claim) {
-  if (!claim?.wait || !["blocked", "delayed"].includes(claim.status)) return undefined;
+  if (!claim?.wait || claim.standing || !["blocked", "delayed"].includes(claim.status)) return undefined;
   return claim.sleeping ? "sleeping" : "waiting";
 }
 
@@ -40,13 +40,14 @@ export const waitSentence = ({ wait, sleeping, free_in_ms }) =>
   sleeping ? html`Sleeps at ${waitName(wait)} until ${timeAhead(free_in_ms)}` : html`Waits at ${waitName(wait)}, and holds no slot`;
 
 /** @param {Wait} wait */
-function progressOf({ state, sleep, pending, done, failed, ends_in_ms }) {
+function progressOf({ state, sleep, any, pending, done, failed, ends_in_ms }) {
   const ends = state === "waiting" && ends_in_ms !== undefined && timeAhead(ends_in_ms);
   if (sleep) return ends ? html`Sleeps until ${ends}` : "A sleep";
+  const whyLeft = any && done > 0 ? "not needed" : "timed out";
   return [
     `${number(done)} of ${number(pending + done + failed)} done`,
     failed > 0 && ` · ${number(failed)} without a result`,
-    pending > 0 && ` · ${number(pending)} ${state === "over" ? "timed out" : "to go"}`,
+    pending > 0 && ` · ${number(pending)} ${state === "over" ? whyLeft : "to go"}`,
     ends && html` · times out ${ends}`,
   ];
 }
@@ -74,6 +75,7 @@ const WAIT_COLUMNS = [
 
 /** @param {AwaitedRow} row */
 function itemDetails({ status, by, reason, unreadable, for: assignee }) {
+  if (status === "expected") return "Not posted yet";
   if (status === "done") return visible(unreadable) || (by && `Completed by ${by}`);
   return [
     reason && html`<span class="clamp"><bdi>${lastLine(reason)}</bdi></span>`,
@@ -110,7 +112,7 @@ function Relatives({ claim, wait, hasChildren }) {
     [
       tabs("only", ["", "not_done"], only),
       wait && hasChildren && html`<a href=${hrefWith({ wait: "", children: true })}>Show all children</a>`,
-      hasChildren && claim.status === "cancelled" && cancelChildrenAction(claim.key),
+      hasChildren && ["cancelled", "done"].includes(claim.status) && cancelChildrenAction(claim),
     ],
   );
 }
@@ -145,7 +147,7 @@ export function useWaits(claim) {
   const loaded = useLive(async (get) => item && loadWaits(get, item, after), [item?.key, after], { everyMs: 2000 });
   if (!item || !(loaded.data || loaded.error)) return {};
   const present = waitStatus(item) === "waiting" ? item.wait : undefined;
-  // The board drops an item's waits when the item is done, but the URL may still name one.
+  // The board may have dropped the waits of a done item, but the URL may still name one.
   const chosen = children || !loaded.data?.waits.length ? undefined : (wait ?? present);
   return {
     parents: loaded.data?.parents,

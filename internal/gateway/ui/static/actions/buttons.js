@@ -4,16 +4,22 @@ import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
 import { releaseDialog } from "./release.js";
 import { WRITERS } from "./roles.js";
-import { cancelDialog, editDialog, RETRY_EFFECTS, retryDialog } from "./steer.js";
+import { acceptDialog, cancelDialog, editDialog, RETRY_EFFECTS, redoDialog, retryDialog } from "./steer.js";
+import { useRetryTrial } from "./trial.js";
 
 /**
  * @typedef {{verb: string, roles: string[], quiet?: boolean, dialog: (target: Target, session: Session) => Promise<DialogContent>}} Offer
  */
 
+const RETRY = { verb: "Retry", roles: WRITERS, dialog: retryDialog };
+const REDO = { verb: "Redo", roles: WRITERS, dialog: redoDialog };
+const ACCEPT = { verb: "Accept", roles: WRITERS, dialog: acceptDialog };
+
 /** The action that puts an item back into the queue. @param {string} status @returns {Offer | undefined} */
 function requeueOffer(status) {
   if (status === "held" || status === "stalled") return { verb: "Release", roles: ["operator"], dialog: releaseDialog };
-  return Object.hasOwn(RETRY_EFFECTS, status) ? { verb: "Retry", roles: WRITERS, dialog: retryDialog } : undefined;
+  if (status === "outdated") return REDO;
+  return Object.hasOwn(RETRY_EFFECTS, status) ? RETRY : undefined;
 }
 
 /**
@@ -23,21 +29,39 @@ function requeueOffer(status) {
 function changeOffers(status) {
   const edit = { verb: "Edit", roles: WRITERS, quiet: true, dialog: editDialog };
   const cancel = { verb: "Cancel", roles: WRITERS, quiet: true, dialog: cancelDialog };
+  if (status === "outdated") return []; // only a retry can select these
   if (status === "held" || status === "stalled") return [cancel];
   return status === "done" || status === "cancelled" ? [edit] : [edit, cancel];
 }
 
-/** @param {{target: Target, onlyRequeue?: boolean, label?: (verb: string) => string, subject?: string}} props */
-function Buttons({ target, onlyRequeue, label = (verb) => verb, subject }) {
-  const status = target.match?.claim?.status ?? target.filter?.status ?? "";
-  const offers = [requeueOffer(status) ?? [], onlyRequeue ? [] : changeOffers(status)].flat();
-  return html`<span class="actions">${offers.map(({ verb, roles, quiet, dialog }) =>
+/** @param {Offer[]} offers @param {Target} target @param {string} [subject] @param {(verb: string) => string} label */
+const buttons = (offers, target, subject, label = (verb) => verb) =>
+  html`<span class="actions">${offers.map(({ verb, roles, quiet, dialog }) =>
     h(Action, { key: verb, label: label(verb), subject, roles, quiet: quiet && !target.filter, dialog: (now) => dialog(target, now) }),
   )}</span>`;
+
+/** @param {{target: Target, onlyRequeue?: boolean, label?: (verb: string) => string, subject?: string}} props */
+function Buttons({ target, onlyRequeue, label, subject }) {
+  const claim = target.match?.claim;
+  const status = claim?.status ?? target.filter?.status ?? "";
+  // The input of a moot item is a trigger's copy of a withdrawn record, which no retry mends.
+  const requeue = claim?.moot ? undefined : requeueOffer(status);
+  return buttons([requeue ?? [], onlyRequeue ? [] : changeOffers(status)].flat(), target, subject, label);
+}
+
+/** The buttons of an item that is outdated, or parked for a missing input. @param {{match: Match, claim: Claim}} props */
+function Remedies({ match, claim }) {
+  const retries = { redo: [REDO], retry: [RETRY], none: [] }[useRetryTrial(claim)];
+  return buttons([...retries, ACCEPT, ...changeOffers(claim.status)], { match }, match.key);
 }
 
 /** @param {Match} match */
-export const itemActions = (match) => match.claim && h(Buttons, { target: { match }, subject: match.key });
+export function itemActions(match) {
+  const { claim } = match;
+  if (!claim) return undefined;
+  const needsRemedy = claim.lacks_input || (claim.standing === "outdated" && !claim.moot);
+  return needsRemedy ? h(Remedies, { match, claim }) : h(Buttons, { target: { match }, subject: match.key });
+}
 
 /** The buttons that act on all items that a filter matches, on every page. @param {Filter} filter @param {string} [group] */
 export const bulkActions = (filter, group) =>

@@ -1,15 +1,17 @@
-// Cancelling an item does not cancel its children, the items that its job has posted. These dialogs offer to do that.
+// A job's children are the items that it has posted. These dialogs cancel them after the job itself has ended.
 import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { number, plural } from "../format.js";
 import { h } from "../third_party/preact.js";
 import { html, itemsLink } from "../widgets.js";
 import { WRITERS } from "./roles.js";
+import { countsOfPartial } from "./target.js";
 
-/** @typedef {{key?: string, pattern?: string}} Parents */
+/** @typedef {{key?: string, pattern?: string, status?: string}} Parents */
 
 const VERB = "Cancel the children";
-const EFFECT = "Cancelling the children also cancels theirs. An item that a job only waited for, and did not post as its child, stays.";
+const EFFECT =
+  "Cancelling the children also cancels theirs, even below those that are done. An item that a job only waited for, and did not post as its child, stays.";
 
 /** @param {Steered} counts */
 const leftText = ({ children_left: left = 0 }) => `${plural(left, "unfinished item")} ${left === 1 ? "is" : "are"} left`;
@@ -22,16 +24,20 @@ function leftList(counts) {
 }
 
 /**
- * The request selects only cancelled parents. So if a parent was retried or posted meanwhile, its children are left alone.
+ * The request selects only parents that have ended. So if a parent was retried or posted meanwhile, its children are left alone.
  * @param {Parents} parents @param {Session} session
  */
-async function cancelChildren({ key, pattern }, session) {
+async function cancelChildren({ key, pattern, status = "cancelled" }, session) {
   /** @type {Steered} */
-  const counts = await post(session, "items/cancel", { key, pattern, status: "cancelled", children: true });
-  const title = `Cancelled ${plural(counts.children ?? 0, "child item")}.`;
-  if (!counts.children_left) return title;
-  const body = html`${leftList(counts)}<p>These were not posted as children, or your token may not cancel them.</p>`;
-  return { title, verb: VERB, body, brief: `${title} ${leftText(counts)}.` };
+  const counts = await post(session, "items/cancel", { key, pattern, status, children: true }).catch(countsOfPartial);
+  const title = `Cancelled ${plural(counts.children ?? 0, "descendant")}.`;
+  if (!counts.children_left && !counts.forbidden) return title;
+  const spared = counts.forbidden ? `Left alone: ${plural(counts.forbidden, "item")} that you may not cancel.` : "";
+  const body = [
+    spared && html`<p class="notice warn" role="alert">${spared}</p>`,
+    counts.children_left && html`${leftList(counts)}<p>These were not posted as children, or your token may not cancel them.</p>`,
+  ];
+  return { title, verb: VERB, body, brief: `${title} ${spared || `${leftText(counts)}.`}` };
 }
 
 /**
@@ -48,8 +54,8 @@ export const withChildrenLeft = ({ title, body, brief }, counts, parents, sessio
   run: () => cancelChildren(parents, session),
 });
 
-/** @param {string} key */
-export const cancelChildrenAction = (key) =>
+/** @param {Claim} claim */
+export const cancelChildrenAction = ({ key, status }) =>
   h(Action, {
     label: "Cancel children",
     roles: WRITERS,
@@ -58,6 +64,6 @@ export const cancelChildrenAction = (key) =>
       verb: VERB,
       danger: true,
       body: html`<p>${EFFECT}</p>`,
-      run: () => cancelChildren({ key }, session),
+      run: () => cancelChildren({ key, status }, session),
     }),
   });

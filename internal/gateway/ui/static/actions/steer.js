@@ -1,16 +1,17 @@
-// The dialogs that cancel, retry and edit one item, or all that a filter matches.
-import { asProblem, post, reader } from "../api.js";
+// The dialogs that cancel, retry, redo, accept and edit one item, or all that a filter matches.
+import { post, reader } from "../api.js";
 import { number, plural } from "../format.js";
 import { html } from "../widgets.js";
 import { filePicker } from "./attach.js";
 import { withChildrenLeft } from "./children.js";
 import { changesIn, checkbox, initialValue, itemFields, mistake, textField, typed } from "./fields.js";
-import { nameOf, selectionOf, targetFacts } from "./target.js";
+import { countsOfPartial, nameOf, selectionOf, targetFacts } from "./target.js";
 
 /**
- * Describes one of the three actions. `body` draws its form, and `fields` reads that into the request.
+ * Describes one of the actions. `body` draws its form, and `fields` reads that into the request.
  * @typedef {object} Steering
- * @property {"cancel" | "retry" | "edit"} route
+ * @property {"cancel" | "retry" | "edit" | "accept"} route
+ * @property {object} [selects] The fields that select the items, in place of their status.
  * @property {string} verb
  * @property {string} past
  * @property {object} [trial] The fields of the dry run that counts the items.
@@ -21,17 +22,12 @@ import { nameOf, selectionOf, targetFacts } from "./target.js";
 /** Says which of the selected items stay as they are. @param {Steering} steering @param {Steered} counts */
 const leftAlone = ({ route }, { forbidden, skipped, held }) =>
   [
-    forbidden && `${plural(forbidden, "item")} that you did not post. Changing those needs the role orchestrator or operator.`,
-    skipped && `${plural(skipped, "item")} whose input or prerequisite is gone, or that would wait for themselves.`,
+    forbidden &&
+      `${plural(forbidden, "item")} that you did not post, or that your token does not cover. Changing those of others needs the role orchestrator or operator.`,
+    skipped &&
+      `${plural(skipped, "item")} whose input, prerequisite or saved steps are gone or withdrawn, or that would wait for themselves.`,
     route === "edit" && held && `${plural(held, "held item")}. Release those first.`,
   ].filter(Boolean);
-
-/** The node refuses an action that has left items alone, but says what it has changed. @param {unknown} error */
-function countsOfPartial(error) {
-  const { body } = asProblem(error);
-  if (body.field !== "left_alone") throw error;
-  return /** @type {Steered} */ (body);
-}
 
 /** @param {string} heading @param {unknown[]} lines */
 const notice = (heading, lines) =>
@@ -40,7 +36,7 @@ const notice = (heading, lines) =>
 /** Names the dependents that have used a result which a retry sends back. @param {Steered} counts */
 function outdatedItems({ outdated = 0, outdated_keys: keys = [] }) {
   const names = keys.length ? `: ${keys.join(", ")}${outdated > keys.length ? ` and ${number(outdated - keys.length)} more` : ""}` : "";
-  return outdated ? [`${plural(outdated, "dependent")} that used the old result${names}.`] : [];
+  return outdated ? [`${plural(outdated, "dependent")} made from the old result${names}.`] : [];
 }
 
 /**
@@ -50,16 +46,23 @@ function outdatedItems({ outdated = 0, outdated_keys: keys = [] }) {
 function outcome(steering, target, counts, session) {
   const dependents = counts.dependents ? ` and ${plural(counts.dependents, "dependent")}` : "";
   const leases = steering.route === "cancel" && counts.held ? `, which ended ${plural(counts.held, "lease")}` : "";
-  const changed = counts.changed || counts.dependents || counts.withdrawn;
+  const changed = counts.changed || counts.dependents || counts.children || counts.withdrawn;
   const withdrawn = counts.withdrawn ? `, and withdrew ${plural(counts.withdrawn, "triggered item")}` : "";
-  const done = counts.done ? ` The result of ${plural(counts.done, "done item")} stays. Use Retry to run the work again.` : "";
-  const what = `${nameOf(target, counts.changed)}${dependents}${leases}${withdrawn}`;
+  const done =
+    steering.route === "edit" && counts.done
+      ? ` The result of ${plural(counts.done, "done item")} stays. Use Retry to run the work again.`
+      : "";
+  const descendants = counts.children ? ` and ${plural(counts.children, "descendant")}` : "";
+  const sources = target.match && counts.changed > 1 ? ` and ${plural(counts.changed - 1, "outdated item")} that it was made from` : "";
+  const what = `${nameOf(target, counts.changed)}${sources}${dependents}${descendants}${leases}${withdrawn}`;
   const title = changed ? `${steering.past} ${what}.${done}` : "Nothing was changed.";
-  const rest = [...leftAlone(steering, counts), ...outdatedItems(counts)];
-  const brief = rest.length ? `${title} Left alone: ${rest.join(" ")}` : title;
-  const report = { title, verb: steering.verb, body: notice("Left alone:", rest), brief };
+  const notes = Object.entries({ "Left alone:": leftAlone(steering, counts), "Now outdated:": outdatedItems(counts) }).filter(
+    ([, lines]) => lines.length,
+  );
+  const body = notes.map(([heading, lines]) => notice(heading, lines));
+  const report = { title, verb: steering.verb, body, brief: [title, ...notes.flat(2)].join(" ") };
   if (counts.children_left) return withChildrenLeft(report, counts, selectionOf(target), session);
-  return rest.length ? report : title;
+  return notes.length ? report : title;
 }
 
 /**
@@ -71,8 +74,9 @@ async function steeringDialog(steering, target, session) {
   // A filter passes on its status. If it has none, the route's default applies. For a single item, only a retry sends
   // the item's status. An edit by key needs none, because it takes an item of any status.
   const status = target.filter?.status || (route === "retry" ? target.match?.claim?.status : undefined);
+  const selection = { ...selectionOf(target), ...(steering.selects ?? { status }) };
   /** @type {(fields?: object) => Promise<Steered>} */
-  const send = (fields) => post(session, `items/${route}`, { ...selectionOf(target), status, ...fields }).catch(countsOfPartial);
+  const send = (fields) => post(session, `items/${route}`, { ...selection, ...fields }).catch(countsOfPartial);
   const count = () => send({ ...steering.trial, dry_run: true });
 
   /**
@@ -102,7 +106,7 @@ async function steeringDialog(steering, target, session) {
   const first = await count();
   if (first.changed) return dialog(first, []);
   return {
-    title: `There is nothing to ${route}`,
+    title: `There is nothing to ${verb.toLowerCase()}`,
     verb,
     body: [targetFacts(target, session), notice("Left alone:", leftAlone(steering, first))],
   };
@@ -119,8 +123,13 @@ export const cancelDialog = (target, session) =>
       body: ({ dependents }) => html`
         <p>Nobody can claim a cancelled item, and a worker that holds it is stopped. Items that need it stay blocked. You can retry it later.</p>
         ${textField("Reason", "reason")}
-        ${checkbox(`Also cancel dependents (${dependents ? plural(dependents, "item") : "none now"})`, "dependents")}`,
-      fields: (form) => ({ reason: typed(form, "reason"), dependents: form.has("dependents") }),
+        ${checkbox(`Also cancel dependents (${dependents ? plural(dependents, "item") : "none now"})`, "dependents")}
+        ${checkbox(`Also cancel descendants: the children of ${target.match ? "its job" : "every job that matches"}, and theirs`, "children")}`,
+      fields: (form) => ({
+        reason: typed(form, "reason"),
+        dependents: form.has("dependents"),
+        children: form.has("children") || undefined,
+      }),
     },
     target,
     session,
@@ -143,10 +152,48 @@ export const retryDialog = (target, session) =>
       past: "Retried",
       body: (counts) => html`<p>${RETRY_EFFECTS[target.filter?.status ?? target.match?.claim?.status ?? ""]}</p>
         ${textField("Note for the next worker", "note")}
-        ${notice("Unless you redo them too, these stay as they are:", outdatedItems(counts))}
+        ${notice("Unless you redo them too, these become outdated, as does all that was made from them:", outdatedItems(counts))}
         ${Boolean(counts.outdated) && checkbox("Also redo the dependents, and stop those that are running", "dependents")}
-        ${Boolean(counts.outdated) && html`<small>That withdraws the items that triggers posted for the old result. A job that has waited for it keeps it.</small>`}`,
+        ${Boolean(counts.outdated) && html`<small>A job that has waited for the old result goes back to that wait. An item that a trigger posted for it is withdrawn.</small>`}`,
       fields: (form) => ({ note: typed(form, "note"), dependents: form.has("dependents") || undefined }),
+    },
+    target,
+    session,
+  );
+
+/** @param {Target} target @param {Session} session */
+export const redoDialog = (target, session) =>
+  steeringDialog(
+    {
+      route: "retry",
+      selects: { outdated: true },
+      verb: "Redo",
+      past: "Sent back",
+      body: () => html`<p>The work will be done again, after that of the outdated items that it was made from.
+          A job that has waited goes back to the wait whose answer has changed, and forgets its later steps and children.</p>
+        ${textField("Note for the next worker", "note")}`,
+      fields: (form) => ({ note: typed(form, "note") }),
+    },
+    target,
+    session,
+  );
+
+/** @param {Claim} [claim] */
+function acceptEffect(claim) {
+  if (claim?.lacks_input) return "The item runs without the input that is gone or invalidated. Its result will be marked as incomplete.";
+  if (claim?.status !== "done") return "The job goes on from its saved steps, although they rest on a result that no longer stands.";
+  return "The result counts as good again, and is handed on as it is. Other outdated items stay outdated.";
+}
+
+/** @param {Target} target @param {Session} session */
+export const acceptDialog = (target, session) =>
+  steeringDialog(
+    {
+      route: "accept",
+      verb: "Accept",
+      past: "Accepted",
+      body: () => html`<p>${acceptEffect(target.match?.claim)}</p>${textField("Reason", "reason")}`,
+      fields: (form) => ({ reason: typed(form, "reason") }),
     },
     target,
     session,

@@ -1,4 +1,5 @@
 // What a dialog says about the items that it is going to change.
+import { asProblem } from "../api.js";
 import { plural, visible } from "../format.js";
 import { previewOf } from "../previews.js";
 import { facts, html } from "../widgets.js";
@@ -14,7 +15,7 @@ export const nameOf = ({ match, filter }, count) => match?.key ?? plural(count, 
 export function targetFacts(target, { board }) {
   if (target.match) {
     const { claim, input } = target.match;
-    const shown = { Board: board, Status: claim?.status, Holder: claim?.holder, Generation: claim?.generation };
+    const shown = { Board: board, Status: claim?.standing ?? claim?.status, Holder: claim?.holder, Generation: claim?.generation };
     return facts({ ...shown, Input: input && html`<span class="clamp">${previewOf(input)}</span>` });
   }
   const { pattern, text, holder, failure } = target.filter;
@@ -25,6 +26,13 @@ export function targetFacts(target, { board }) {
     Holder: visible(holder),
     Failure: visible(target.group ?? failure),
   });
+}
+
+/** The node refuses an action that has left items alone, but says what it has changed. @param {unknown} error */
+export function countsOfPartial(error) {
+  const { body } = asProblem(error);
+  if (body.field !== "left_alone") throw error;
+  return /** @type {Steered} */ (body);
 }
 
 /** The part of a request that names the items, without their status. @param {Target} target */

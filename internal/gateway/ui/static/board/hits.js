@@ -3,11 +3,13 @@ import { mistake } from "../actions/fields.js";
 import { number, plural, visible, visiblePath } from "../format.js";
 import { refreshAll, useLive, useSession } from "../live.js";
 import { hrefWith } from "../route.js";
+import { guardedByKey } from "../standing.js";
 import { h } from "../third_party/preact.js";
 import { age, badge, card, empty, focusHeading, html, markBadge, pager, show } from "../widgets.js";
 import { recordLink } from "./parts.js";
 
 const HITS_SHOWN = 20;
+const HITS_EVERY_MS = 10_000; // how often each result is checked for being outdated
 const MAX_QUERY_BYTES = 4096;
 const TEXT_CHANGES = "set append delete invalidate post edit complete reopen message supersede digest archive delivered".split(" ");
 const WORD = /([\p{L}\p{M}\p{N}]+)/u;
@@ -39,11 +41,17 @@ function highlighted(snippet, query) {
 }
 
 /** @param {Hit} hit @param {string} query */
+function snippetOf({ kind, key, ref, summary, snippet }, query) {
+  const text = html`${summary && html`<b class="clamp"><bdi>${highlighted(summary, query)}</bdi></b>`}
+    <p><bdi>${highlighted(snippet, query)}</bdi></p>`;
+  return kind === "result" ? guardedByKey(key, ref, text, HITS_EVERY_MS) : text;
+}
+
+/** @param {Hit} hit @param {string} query */
 const hitRow = (hit, query) => html`<article class="finding" key=${hit.ref}>
   <header>${recordLink(hit.ref, hit.kind === "file" ? visiblePath(hit.key) : hit.ref)}
     <small>${hit.kind !== "entry" && `${hit.kind} · `}${hit.author} · ${age(hit.time)}</small>${markBadge(hit)}${hit.superseded && badge("superseded")}</header>
-  ${hit.summary && html`<b class="clamp"><bdi>${highlighted(hit.summary, query)}</bdi></b>`}
-  <p><bdi>${highlighted(hit.snippet, query)}</bdi></p>
+  ${snippetOf(hit, query)}
 </article>`;
 
 /**

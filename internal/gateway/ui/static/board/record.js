@@ -5,6 +5,7 @@ import { fileList } from "../attachments.js";
 import { number, shortRef, visible } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { href, hrefOfRef } from "../route.js";
+import { guardedByKey } from "../standing.js";
 import { h } from "../third_party/preact.js";
 import { age, badge, card, empty, html, markBadge, refLink, show, valueBlock, warnings } from "../widgets.js";
 import { anyMatches } from "./keys.js";
@@ -41,8 +42,9 @@ async function readRecord(get, ref, spaces) {
   const e = await get(`keys/${ref}`);
   const exact = `${e.key}@${e.version}`;
   const key = e.for_claim?.key ?? e.key;
-  if (anyMatches(spaces, e.key)) return { ...e, ref: exact, home: ["Open its topic", href("board", { topic: e.key, ref: exact })] };
-  return { ...e, ref: exact, home: [`Open ${key}`, href("item", { key })] };
+  if (anyMatches(spaces, e.key))
+    return { ...e, ref: exact, item: e.for_claim?.key, home: ["Open its topic", href("board", { topic: e.key, ref: exact })] };
+  return { ...e, ref: exact, item: key, home: [`Open ${key}`, href("item", { key })] };
 }
 
 /**
@@ -90,11 +92,16 @@ export function RecordCard({ name, spaces, invalidations }) {
   const session = useSession();
   const loaded = useLive((get) => readRecord(get, name, spaces), [name], { on: invalidations });
   /** @param {Opened} record */
+  const content = ({ ref, value, attachments, item }) => {
+    const all = [valueBlock(value), fileList(ref, attachments)];
+    return item ? guardedByKey(item, ref, all) : all;
+  };
+  /** @param {Opened} record */
   const body = (record) => html`<article class=${typeof record.value === "string" && !name.startsWith("file:") ? "words" : ""}>
       <small>${record.author} · ${age(record.time)}${record.source && html` · from <bdi>${visible(record.source)}</bdi>`}</small>
       ${warnings(record)}${record.note && html`<p class="notice warn">${record.note}</p>`}
       ${record.summary && html`<b>${visible(record.summary)}</b>`}
-      ${valueBlock(record.value)}${fileList(record.ref, record.attachments)}
+      ${content(record)}
       <div class="toolbar"><a href=${record.home[1]}>${record.home[0]}</a>${invalidateAction(record, session)}</div>
     </article>
     ${session.scope ? ownCitations(record) : h(Citations, { name: record.ref })}`;

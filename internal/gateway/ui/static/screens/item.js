@@ -14,6 +14,7 @@ import { useAttempts } from "../log.js";
 import { previewOf } from "../previews.js";
 import { retriesText } from "../retries.js";
 import { href } from "../route.js";
+import { guarded, guardedByKey, standingNotice } from "../standing.js";
 import { h } from "../third_party/preact.js";
 import { useWaits, waitSentence, waitStatus } from "../waits.js";
 import {
@@ -81,9 +82,11 @@ function summary(match, parents = []) {
   return card(
     "State",
     [
+      standingNotice(claim),
       facts({
         Status: statusBadge(match),
         "Held back": heldBack(claim),
+        "Stuck behind": claim?.held_up_by && !claim.standing && html`an outdated result of ${itemsLink(claim.held_up_by)}`,
         Wait: claim && waitStatus(claim) && waitSentence(claim),
         [parents.length > 1 ? "Parents" : "Parent"]: parents.length > 0 && parents.map((key) => html`<div>${itemsLink(key)}</div>`),
         "Ready in": claim?.status === "delayed" && !waitStatus(claim) && duration(claim.free_in_ms ?? 0),
@@ -155,20 +158,29 @@ const isReadable = ({ gone, withheld }) => !gone && !withheld;
 
 /**
  * Shows a result or an input that is not among the listed versions, because it lies under another key or on another page.
- * @param {string} role @param {Version[]} shown @param {Preview} [preview]
+ * @param {string} role @param {Version[]} shown @param {Preview} [preview] @param {Claim} [claim]
  */
-const elsewhere = (role, shown, preview) =>
+const elsewhere = (role, shown, preview, claim) =>
   preview &&
   !shown.some((v) => refOf(v) === preview.ref) &&
   html`<article><header><b>${role}</b><a class="key" href=${preview.ref && href("board", { ref: preview.ref })}>${preview.ref}</a></header>
-    <span class="clamp tall">${previewOf(preview)}</span>
-    ${preview.ref && isReadable(preview) && h(FilesOf, { version: preview.ref })}</article>`;
+    ${guarded(claim, preview.ref, [
+      html`<span class="clamp tall">${previewOf(preview)}</span>`,
+      preview.ref && isReadable(preview) && h(FilesOf, { version: preview.ref }),
+    ])}</article>`;
 
-/** @param {Version} v @param {string} [role] */
-const version = (v, role) => html`<article key=${v.version}>
+/** A version may be the result of this key's item, or of the item that it was written for. @param {Version} v @param {Claim} [claim] */
+function contentOf(v, claim) {
+  const content = [valueBlock(v.value), fileList(refOf(v), v.attachments)];
+  const item = v.for_claim?.key ?? v.key;
+  return item === v.key ? guarded(claim, refOf(v), content) : guardedByKey(item, refOf(v), content);
+}
+
+/** @param {Version} v @param {string} [role] @param {Claim} [claim] */
+const version = (v, role, claim) => html`<article key=${v.version}>
   <header><b>${role ?? `Version ${v.version}`}</b><small>${role && `@${v.version} · `}${v.author} · ${age(v.time)}</small>
     ${!v.deleted && html`<small><a href=${href("board", { ref: `${v.key}@${v.version}` })}>Trace</a></small>`}</header>
-  ${warnings(v)}${v.deleted ? html`<p>Deleted.</p>` : valueBlock(v.value)}${fileList(refOf(v), v.attachments)}
+  ${warnings(v)}${v.deleted ? html`<p>Deleted.</p>` : contentOf(v, claim)}
   ${v.cites && facts({ Cites: refLinks(v.cites) })}
 </article>`;
 
@@ -238,8 +250,8 @@ export function Item() {
         ${card(
           match?.claim ? "Input and result" : "Value",
           show(values, ({ versions, has_more, item }) => [
-            elsewhere("Result", versions, item?.result),
-            versions.length ? versions.map((v) => version(v, roleOf(v, item))) : empty("This key has no value."),
+            elsewhere("Result", versions, item?.result, match?.claim),
+            versions.length ? versions.map((v) => version(v, roleOf(v, item), match?.claim)) : empty("This key has no value."),
             elsewhere("Input", versions, item?.input),
             pager("before", before, has_more && versions.at(-1)?.version),
           ]),

@@ -1,14 +1,14 @@
 // The screen Items: a filtered list of items or keys, with actions on one or all of them.
 import { bulkActions } from "../actions/buttons.js";
 import { postAction } from "../actions/post.js";
-import { ITEM_COLUMNS, reasonOf } from "../claims.js";
-import { plural, visible } from "../format.js";
+import { ITEM_COLUMNS, itemsOfStatus, reasonOf } from "../claims.js";
+import { plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { searchWithPreviews } from "../previews.js";
 import { hrefWith } from "../route.js";
 import { card, filters, html, pager, show, table, tabs } from "../widgets.js";
 
-const STATUS_TABS = ["", "ready", "held", "stalled", "retrying", "delayed", "blocked", "parked", "cancelled", "done"];
+const STATUS_TABS = ["", "ready", "held", "stalled", "retrying", "delayed", "blocked", "parked", "cancelled", "done", "outdated"];
 const LANDING_TABS = ["landing", "held_up"];
 
 /**
@@ -37,7 +37,7 @@ export function Items() {
     pace,
   );
   const hasQueue = !counts?.without.includes("lease");
-  const offersBulkActions = hasQueue && !LANDING_TABS.includes(status);
+  const offersBulkActions = hasQueue && ![...LANDING_TABS, "lacks_input"].includes(status);
   const example = found.data?.matches[0];
   const groupName = failure && `like ${reasonOf(example?.claim)}`;
   return html`
@@ -50,7 +50,7 @@ export function Items() {
     ${failure && groupNotice(example)}
     ${show(found, ({ matches, total, next }) =>
       card(
-        plural(total, status ? `${visible(status).replace("_", "-")} item` : "key"),
+        status ? itemsOfStatus(total, status) : plural(total, "key"),
         [table(matches, (m) => m.key, ITEM_COLUMNS, "Nothing matches."), pager("after", after, next)],
         total > 0 && offersBulkActions && bulkActions(filter, groupName),
       ),

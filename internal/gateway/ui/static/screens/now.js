@@ -6,7 +6,7 @@ import { isQuiet, place } from "../attempts.js";
 import { firstSchedules, heldUpSchedules, isSchedule } from "../board/schedules.js";
 import { stallTable } from "../board/triggers.js";
 import { budgetsInNeed, budgetTable } from "../budgets.js";
-import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
+import { holderLink, ITEM_COLUMNS, itemsOfStatus, jobNotes, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, moment, number, plural, visible } from "../format.js";
 import { waitsToLand } from "../landing.js";
@@ -18,6 +18,7 @@ import { doneText, ifNoQueue, itemCount, lastChange, progress, STATUSES, timeLef
 import { retryTable } from "../retries.js";
 import { roundsTable } from "../rounds.js";
 import { href } from "../route.js";
+import { stuckTable } from "../stuck.js";
 import { countText } from "../team.js";
 import { Fragment, h } from "../third_party/preact.js";
 import { age, badge, card, empty, html, itemsLink, refLink, show, table, tile, toneOf } from "../widgets.js";
@@ -32,22 +33,38 @@ const PAUSED_SHOWN = 3;
 async function loadItems(get, session) {
   const { counts, scope } = session;
   const none = { matches: [], total: 0 };
-  /** @type {(status: string, limit: number) => Promise<Matches>} */
-  const find = async (status, limit) =>
+  /** @type {(status: string, limit: number, more?: Params) => Promise<Matches>} */
+  const find = async (status, limit, more) =>
     counts?.without.includes("lease")
       ? none
-      : get("search", { pattern: scope, status, limit, count: true, previews: true, oldest_first: status !== "parked" }).catch(
-          ifNoQueue(none),
-        );
-  const [stalled, parked, held, heldUp] = await Promise.all([
-    find("stalled", NEEDS_SHOWN),
+      : get("search", { pattern: scope, status, limit, count: true, previews: true, ...more }).catch(ifNoQueue(none));
+  const oldest = { oldest_first: true };
+  const [stalled, parked, held, heldUp, outdated, lacking] = await Promise.all([
+    find("stalled", NEEDS_SHOWN, oldest),
     find("parked", NEEDS_SHOWN),
-    find("held", HELD_SHOWN),
-    find("held_up", NEEDS_SHOWN),
+    find("held", HELD_SHOWN, oldest),
+    find("held_up", NEEDS_SHOWN, oldest),
+    find("outdated", NEEDS_SHOWN, { previews: false }), // a preview of a result would count as a read of it
+    find("lacks_input", NEEDS_SHOWN),
   ]);
+  return { stalled, parked: await failedOnly(get, parked, lacking.total, scope), held, heldUp, outdated, lacking };
+}
+
+/**
+ * Leaves out the items that are parked for a missing input, which have their own rows. If the others are not all on the page,
+ * it adds their groups.
+ * @param {Get} get @param {Matches} parked @param {number} lacking @param {string} [pattern]
+ */
+async function failedOnly(get, parked, lacking, pattern) {
+  const matches = parked.matches.filter((m) => !m.claim?.lacks_input);
+  const total = Math.max(matches.length, parked.total - lacking);
   /** @type {Answer<"getFailures", "groups">} */
-  const { groups } = parked.total > NEEDS_SHOWN ? await get("failures", { pattern: scope }) : { groups: [] };
-  return { stalled, parked: { ...parked, groups: groups.filter((group) => group.parked).slice(0, NEEDS_SHOWN) }, held, heldUp };
+  const { groups } = total > matches.length ? await get("failures", { pattern }) : { groups: [] };
+  /** @type {(group: FailureGroup) => Promise<boolean>} */
+  const lacksInput = async ({ example }) => lacking > 0 && (await get("search", { pattern: example.key })).matches[0]?.claim?.lacks_input;
+  const failed = [];
+  for (const group of groups) if (group.parked && failed.length < NEEDS_SHOWN && !(await lacksInput(group))) failed.push(group);
+  return { matches, total, groups: failed };
 }
 
 /**
@@ -100,19 +117,19 @@ const strandedTable = (rows) =>
 /** @param {string} status @param {Matches} found */
 const linkToAll = (status, found) =>
   found.total > found.matches.length &&
-  html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status.replace("_", "-")} items</a>
+  html`<footer><a href=${href("items", { status })}>Show all ${itemsOfStatus(found.total, status)}</a>
     ${status === "parked" && html`<a href=${href("failures")}>Show all reasons</a>`}</footer>`;
 
 /**
  * Builds the card "Needs you". It shows only the first rows of a long list, but the number in its header counts the others too.
- * @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items
+ * @param {Record<"stalled" | "parked" | "held" | "heldUp" | "outdated" | "lacking", Matches>} items
  * @param {Conflict[]} conflicts
  * @param {Loaded<Trouble>} trouble
  * @param {Loaded<Answer<"listTriggers", "triggers">>} triggers
  * @param {Rule[]} budgets
  * @param {Session} session
  */
-function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, triggers, budgets, session) {
+function needsYou({ stalled, parked, held, heldUp, outdated, lacking }, conflicts, trouble, triggers, budgets, session) {
   // `questions` are messages from agents, and `asks` are items that jobs have assigned to a person.
   const { board, cluster, counts, scope, questions, asked: questionCount, asks } = session;
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
@@ -123,7 +140,8 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, trigger
   const overdue = triggers.data?.triggers.filter((t) => t.held_up) ?? [];
   const { backingOff = [], waits = [], stranded = [], unlisted = 0, looping } = trouble.data ?? {};
   const wholeLists = [asks.data?.mine ?? [], stalls, overdue, budgets, notes, backingOff, waits, stranded, quiet, conflicts];
-  const count = wholeLists.flat().length + questionCount + stalled.total + parked.total + heldUp.total + (looping?.total ?? 0);
+  const pagedCount = [stalled, parked, heldUp, outdated, lacking, looping].reduce((sum, found) => sum + (found?.total ?? 0), 0);
+  const count = wholeLists.flat().length + questionCount + pagedCount;
   const isLoaded = [questions, asks, trouble, triggers].every(({ data }) => data);
   const body = html`<div class="needs">
     ${show(asks, firstAsks)}
@@ -133,7 +151,7 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, trigger
       h(QuestionList, { page }),
       page.more > 0 && html`<footer><a href=${href("questions")}>Show all ${countText(questionCount)} questions</a></footer>`,
     ])}
-    ${isLoaded && count + unlisted === 0 && empty("Nothing is stalled, parked or in conflict.")}
+    ${isLoaded && count + unlisted === 0 && empty("Nothing is stalled, parked, outdated or in conflict.")}
     ${table(notes, (note) => note, [
       ["Status", () => badge("warning"), "status"],
       ["Where", () => html`<a class="key" href=${href("cluster")}>cluster</a>`, "name"],
@@ -149,6 +167,7 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, trigger
         html`<footer><a href=${href("workers")}>Show all ${number(backingOff.flat().length)} workers that back off</a></footer>`,
     ])}
     ${Object.entries({ held_up: heldUp, stalled, parked }).map(([status, found]) => [itemTable(found, scope), linkToAll(status, found)])}
+    ${Object.entries({ outdated, lacks_input: lacking }).map(([status, found]) => [stuckTable(found), linkToAll(status, found)])}
     ${table(quiet.slice(0, NEEDS_SHOWN), (m) => m.key, ITEM_COLUMNS)}
     ${quiet.length > NEEDS_SHOWN && empty(`Held, below, has ${plural(quiet.length - NEEDS_SHOWN, "more quiet job")}.`)}
     ${conflictTable(conflicts.slice(0, NEEDS_SHOWN))}
@@ -158,7 +177,7 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, trigger
     "Needs you",
     body,
     html`<span class="count ${count ? "bad" : "good"}">${number(count)}</span>
-    ${Object.entries({ stalled, parked }).map(([status, found]) => found.total > 1 && bulkRequeue({ status, pattern: scope }))}`,
+    ${Object.entries({ stalled, parked, outdated }).map(([status, found]) => found.total > 1 && bulkRequeue({ status, pattern: scope }))}`,
   );
 }
 
