@@ -6,7 +6,6 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/marktext"
 )
 
 const (
@@ -34,25 +33,8 @@ type Node struct {
 	lease *boardpb.Lease
 }
 
-// Standing is the word for an item whose result or saved work no longer stands, or for a pattern with such items. Otherwise it is "".
-func (n *Node) Standing(b *state.Board) string {
-	if n.Counts == nil {
-		return marktext.Standing(n.lease)
-	}
-	p, _ := state.ParsePattern(n.Key)
-	switch w := board.WithdrawnOf(b, p); {
-	case w.Outdated+w.OutdatedJobs > 0:
-		return marktext.WordOutdated
-	case w.Invalidated > 0:
-		return marktext.WordInvalidated
-	}
-	return ""
-}
-
-// Incomplete tells whether the node is a done item whose result was made without some of its input.
-func (n *Node) Incomplete() bool {
-	return n.Status == done && marktext.IsIncomplete(n.lease, n.lease.Lineage.GetGaps())
-}
+// Item is the node's record. It is nil for a pattern, and for an item that was removed.
+func (n *Node) Item() *boardpb.Lease { return n.lease }
 
 // Edge says that To waits for From: until it is done, or with After until it has ended in any way.
 type Edge struct {
