@@ -33,6 +33,9 @@ type Node struct {
 	lease *boardpb.Lease
 }
 
+// Item is the node's record. It is nil for a pattern, and for an item that was removed.
+func (n *Node) Item() *boardpb.Lease { return n.lease }
+
 // Edge says that To waits for From: until it is done, or with After until it has ended in any way.
 type Edge struct {
 	From, To string
