@@ -120,3 +120,20 @@ func TestADryRunCountsTheParkedSumThatARetryBringsBack(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobThatGoesBackResumesFromNoPartialWork(t *testing.T) {
+	for _, asks := range []bool{true, false} {
+		r := pipelineAt(t, MaxLevel, 0, "")
+		r.must("enqueue claims/p 1")
+		r.must("claim claims/p")
+		r.postChild("claims/c1", "")
+		r.finishItem("claims/c1")
+		r.wantWait(allParts, "c1:done7")
+		r.must(`op set {key: "results/w1/state" value: "1" for_claim {%s}}`, r.leaseOfParent())
+		r.must("op release {%s}", r.leaseOfParent())
+		r.outside(sendBackChild, asks)
+		if attempt := r.board().Lease("claims/p").Previous[0]; len(attempt.PartialRefs) > 0 || len(attempt.OutdatedRefs) != 1 {
+			t.Errorf("the next attempt would resume from %v", attempt)
+		}
+	}
+}

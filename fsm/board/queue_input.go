@@ -136,7 +136,7 @@ func pairWithInput(l *boardpb.Lease, inputRef string) {
 	l.Previous = slices.Clone(l.Previous)
 	for i, p := range l.Previous {
 		if p.InputRef == "" {
-			l.Previous[i] = withOutdatedWork(p)
+			l.Previous[i] = state.WithOutdatedWork(p)
 			l.Previous[i].InputRef = inputRef
 		}
 	}

@@ -2,7 +2,6 @@ package board
 
 import (
 	"fmt"
-	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -169,10 +168,7 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 	if next.Retried == nil {
 		next.Retried = retried(x, next, note)
 	}
-	next.Previous = slices.Clone(next.Previous)
-	for i, p := range next.Previous {
-		next.Previous[i] = withOutdatedWork(p)
-	}
+	state.OutdateWork(next)
 	if l.State != done && x.AtLevel(state.Level5) {
 		if !x.GoesBack(l.Key) {
 			x.ForgetSteps(next)
@@ -181,15 +177,6 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 		inheritDepth(x, next)
 	}
 	x.PutLease(next)
-}
-
-// withOutdatedWork returns a copy of an attempt in which its partial work is marked as outdated, so that nobody resumes from
-// it.
-func withOutdatedWork(p *boardpb.Previous) *boardpb.Previous {
-	if p = state.ClonePrevious(p); len(p.PartialRefs) > 0 {
-		p.OutdatedRefs, p.PartialRefs = p.PartialRefs, nil
-	}
-	return p
 }
 
 // isOutdated tells whether an ended attempt worked from an input or a result that has since been replaced. Whatever that

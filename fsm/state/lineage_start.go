@@ -180,6 +180,8 @@ func (x *Txn) advanceStart(f *boardpb.FollowUp) {
 	case isMoot:
 		x.cancelUnheld(l, "cancelled by the board: a trigger posted it for a record that was sent back or invalidated")
 	case mustGoBack:
+		l = CloneLease(l)
+		OutdateWork(l)
 		x.goBack(l)
 	default:
 		x.PutLease(CloneLease(l))
