@@ -9,6 +9,7 @@ import (
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/lineage"
+	"raftboard/internal/testing/planted"
 )
 
 // The answer of a wait never changes while its job runs, but a result in that answer may be withdrawn. The wait is then outdated,
@@ -36,7 +37,11 @@ func (x *Txn) noteWithdrawnResult(w *boardpb.JobWait, key string) {
 		return
 	}
 	a, item := x.Awaited(w.Key, w.Name, key), x.Lease(key)
-	if a.GetStatus() != awaitedDone || a.Withdrawn || stands(a, item) {
+	isWithdrawn := a.GetStatus() == awaitedDone && !a.Withdrawn && !stands(a, item)
+	// A retry with dependents redoes only the jobs that have got a failure. Any other job must not get it afterwards.
+	hadFailed := a.GetStatus() == boardpb.Awaited_STATUS_PARKED || a.GetStatus() == boardpb.Awaited_STATUS_CANCELLED
+	isMendedUnread := hadFailed && w.AnsweredGeneration == 0 && x.endingOf(item) != a.Status
+	if !isWithdrawn && !isMendedUnread {
 		return
 	}
 	if x.cameTooLate(w, key) {
@@ -45,7 +50,7 @@ func (x *Txn) noteWithdrawnResult(w *boardpb.JobWait, key string) {
 	if w.AnsweredGeneration == 0 { // no run has got the answer, so the wait simply goes on
 		w = proto.CloneOf(w)
 		x.forgetDoubtsOf(w)
-		w.State, w.OverRev = waitInterrupted, 0
+		w.State, w.OverRev, w.Mended = waitInterrupted, 0, false
 		x.putJobWait(w)
 		return
 	}
@@ -104,6 +109,8 @@ func (x *Txn) KeepAnswers(job, item string) {
 // being retried.
 func (x *Txn) wouldDiffer(w *boardpb.JobWait, a *boardpb.Awaited, item *boardpb.Lease, goesBack bool) bool {
 	switch {
+	case planted.Bug("M76") && a.Assignee != "": // the bug: a corrected answer does not reach the job
+		return false
 	case a.Withdrawn:
 		return w.Outdated
 	case x.cameTooLate(w, a.Item):
