@@ -202,19 +202,19 @@ export class Waits {
 
   /**
    * Closes the gate behind the steps and posts that are called in the same tick as the wait, since they may cause what it waits for.
-   * If nothing awaits the wait, they could as well be code that must run only after it, so neither order is safe.
+   * If nothing awaits the wait yet, the job may have forgotten the `await` before code that must not run early. So they stay behind it.
    */
   async #admitCallsOfThisTick(name: string): Promise<void> {
     this.#gate.close();
     await setImmediate();
     this.#checkOpen();
     if (!this.#gate.holdsTasks) return;
-    if (!this.#promises.get(name)?.isAwaited) {
-      const fix = "await the wait first, or give both to one Promise.all to run the step or post first";
-      throw new Permanent(`the job has not awaited its wait ${name} before its next step or post: ${fix}`);
+    if (this.#promises.get(name)?.isAwaited) {
+      this.#gate.open();
+      this.#gate.close();
+    } else {
+      this.host.journal?.log(`the next step or post begins after the wait ${name}: to run it first, give both to one Promise.all`);
     }
-    this.#gate.open();
-    this.#gate.close();
   }
 
   async #ask(body: Answer): Promise<WaitResults | undefined> {

@@ -37,15 +37,14 @@ describe("in the tick of a wait", { concurrency: true }, () => {
     assert.deepEqual(outcome, { "claims/reply": "yes" });
   });
 
-  test("a step parks the item without running if nothing awaits the wait yet", async () => {
-    let ran = false;
-    const { outcome } = await run(async (job) => {
-      const rest = job.sleep("rest", 1);
-      await job.step("deploy", () => (ran = true));
-      await rest;
+  test("a step runs after the wait if the job awaits that later", async () => {
+    const { board, outcome } = await run(async (job, board) => {
+      const part = job.waitFor("part", await board.post("claims/part", 5, { child: true }));
+      const seen = await job.step("look", () => board.result("claims/part", { timeoutMs: 0 }));
+      return [seen, await part];
     });
-    assert.match(String(outcome), /has not awaited its wait rest.*one Promise.all/s);
-    assert.equal(ran, false);
+    assert.deepEqual(outcome, [5, { "claims/part": 5 }]);
+    assert.match(JSON.stringify(await board.request("GET", "logs", { query: { key: KEY } })), /begins after the wait part.*Promise.all/);
   });
 });
 

@@ -318,14 +318,15 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     assert.deepEqual([summary.failed, summary.waiting], [3, undefined]);
   });
 
-  test("without await lets no step pass, and parks its item", async () => {
+  test("without await lets no step pass its failure, and parks its item after a success too", async () => {
     let steps = 0;
     const forgetful = (input: unknown) => async (job: Job, board: Board) => {
       void job.waitFor("check", await board.post("claims/a", input, child));
       return job.step("deploy", () => ++steps);
     };
-    for (const input of ["bad", 1]) assert.match((await run(forgetful(input))).reason, /has not awaited its wait check/);
+    assert.match((await run(forgetful("bad"))).reason, /WaitFailed/);
     assert.equal(steps, 0);
+    assert.match((await run(forgetful(1))).reason, /has not awaited its wait check/);
   });
 
   test("in a dropped promise ends its job, not the process", async (t) => {
