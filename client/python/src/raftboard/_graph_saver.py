@@ -19,6 +19,7 @@ from langgraph.types import Command
 
 from . import AsyncBoard, Board
 from ._engine import BlockingRunner, Coro, Runner, T, drive
+from ._graph_answers import forget_answers, note_answers
 from ._graph_inputs import fingerprint
 from ._graph_records import Memory, digest, retried
 from ._graph_schemas import KnownGraphs
@@ -110,6 +111,8 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
                 await self._run(thread.prune())
                 await self._run(place.commit({wrote.name: None}, {}))
         newest = await self._newest(thread.folder_of("", None), 1)
+        if isinstance(place, Keys):
+            await self._refuse_forgotten_answers(place, thread_id, has_begun=bool(newest))
         resumes = bool(newest) and not isinstance(input, Command)
         # `given` and `began_with` are fingerprints: of this call's input, and of the input that began the thread.
         given = None if input is None or isinstance(input, Command) else self._fingerprint(input)
@@ -208,6 +211,8 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
 
     async def adelete_thread(self, thread_id: str) -> None:
         await self._run(self._thread(thread_id).prune())
+        if isinstance(place := self._place(), Keys):
+            await self._run(forget_answers(place, digest(str(thread_id))))
 
     async def adelete_for_runs(self, run_ids: Sequence[str]) -> None:
         runs, place = frozenset(map(str, run_ids)), self._place()
@@ -224,6 +229,16 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             raise ValueError('pass a list of threads, and the strategy "keep_latest" or "delete"')
         for thread_id in thread_ids:
             await self._run(self._thread(thread_id).prune(keep_latest=strategy == "keep_latest"))
+
+    async def _refuse_forgotten_answers(self, place: Keys, thread_id: str, *, has_begun: bool) -> None:
+        hold = current_hold(place.session.config.board, place.session.incarnation)
+        if hold and not await self._run(note_answers(place, hold, digest(str(thread_id)), has_begun=has_begun)):
+            with self._parking(place):
+                raise ValueError(
+                    f"the thread {thread_id!r} has used an answer that its job has since forgotten, and a thread below "
+                    f"a prefix cannot go back: call saver.delete_thread({thread_id!r}), and retry the item with "
+                    "forget_steps=True"
+                )
 
     async def _note_changed_files(self, place: Steps, thread: str) -> None:
         """Record that the graph has changed the job's files, so that a later attempt starts it afresh.

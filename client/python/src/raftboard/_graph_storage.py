@@ -111,7 +111,8 @@ class Steps:
         if stored and any(row.version != versions[row.name] for row in await asyncio.gather(*map(self.read, versions))):
             raise Changed.make("conflict", "another process changes these steps", "use a lease in one process only")
         deleted = [GRAPH_PREFIX + name for name in changes if changes[name] is None]
-        await _steps.store(self.hold, stored, deleted)
+        # A record comes after its chunks, so a job that forgets all from one step on keeps no record without them.
+        await _steps.store(self.hold, dict(reversed(stored.items())), deleted)
         first_value = next(iter(stored.values()), b"")
         return hash(first_value)
 

@@ -20,6 +20,7 @@ class WaitGate:
         self.suspended_at = ""  # The name of the wait that has ended the attempt.
         self.one_wait_at_a_time = asyncio.Lock()  # Overlapping waits go one after the other.
         self.failed_calls = 0
+        self.answered: list[str] = []  # The names of the waits for items whose answer this attempt has got.
         # The name of each wait that was called and is not over, even if nobody awaits it.
         self.unfinished: dict[object, object] = {}
         self._key = key

@@ -112,6 +112,7 @@ async def run_wait(
             any=bool(first) or None,
         )
         answer = await _ask(hold, run, name, request)
+    hold.gate.answered.append(name)
     is_list = isinstance(given, Iterable | Posted) and not isinstance(given, str)
     results = WaitResults._of(keys, answer["items"], is_bare_key=not is_list and "*" not in keys[0])
     _warn_of_marks(hold, results)
