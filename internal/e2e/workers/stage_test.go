@@ -92,10 +92,10 @@ func (s *stage) startCluster() (env []string) {
 	return env
 }
 
-func (s *stage) login(name string) (env []string) {
+func (s *stage) login(name string, inviteFlags ...string) (env []string) {
 	env = []string{"RAFTBOARD_CONFIG_DIR=" + workersSystem().drive + filepath.Join(s.dir, name)}
-	line := workersSystem().start("raftboard") + ` login "$(raftboard invite "$0" --data-dir "$1" --timeout 1m)"`
-	out, err := s.command(env, line, name, filepath.Join(s.dir, "node-1")).CombinedOutput()
+	line := workersSystem().start("raftboard") + ` login "$(raftboard invite "$0" --timeout 1m --data-dir "$@")"`
+	out, err := s.command(env, line, append([]string{name, filepath.Join(s.dir, "node-1")}, inviteFlags...)...).CombinedOutput()
 	if err != nil {
 		s.t.Fatalf("%v: %s", err, out)
 	}
@@ -180,6 +180,7 @@ func (s *stage) awaitEach(what string, holds func(*worker) bool) {
 
 type worker struct {
 	name, first, second, log string
+	line                     string // starts it, if the command for its name does not
 
 	cmd   *exec.Cmd
 	ended chan struct{}
@@ -188,7 +189,8 @@ type worker struct {
 func (s *stage) start(w *worker, env []string) {
 	log, err := os.CreateTemp(s.dir, w.name)
 	s.check(err)
-	w.log, w.ended, w.cmd = log.Name(), make(chan struct{}), s.command(env, workersSystem().commands()[w.name], w.pattern())
+	line := cmp.Or(w.line, workersSystem().commands()[w.name])
+	w.log, w.ended, w.cmd = log.Name(), make(chan struct{}), s.command(env, line, w.pattern())
 	w.cmd.Env = slices.Concat(w.cmd.Env, strings.Fields(s.options))
 	w.cmd.Stdout, w.cmd.Stderr = log, log
 	if workersSystem().wine && w.name != "typescript" { // there, Python can write only to a pipe of Linux, and Node only to a file
