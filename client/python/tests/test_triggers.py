@@ -47,7 +47,7 @@ def test_triggers_are_added_listed_and_removed(board):
     assert [(t.name, t.event, t.posted) for t in board.triggers()] == [("echo", "write", 1), ("mend", "invalidated", 1)]
     assert board.remove_trigger("echo").changed
     board.append("findings/a", 1)
-    assert items(board) == [(1, "ready")]
+    assert items(board) == [(1, "cancelled")]  # Its finding was invalidated, and the new one has posted nothing.
     with pytest.raises(raftboard.NotFound):
         board.remove_trigger("echo")
 
