@@ -172,3 +172,35 @@ func (r *queueRig) postSumOfParts(waits bool) {
 		over = r.must(`op wait_for {%s name: "w" items: "claims/part/*"}`, r.leaseOfParent()).Field == leaseinfo.FieldOver
 	}
 }
+
+func TestATriggeredItemFollowsItsCause(t *testing.T) {
+	const accept = `op edit_items {items {pattern: %q} accept: true}`
+	r := gradedPipeline(t)
+	r.must("enqueue claims/fetch 1")
+	r.must("enqueue claims/ask/a 1 needs=claims/fetch")
+	r.finishItem("claims/fetch")
+	r.finishItem("claims/ask/a")
+	grade := r.finishNext("claims/grade/*")
+	r.outside("reopen claims/fetch")
+	if got := r.outside(accept, grade); got.Field != board.FieldNothingToAccept {
+		t.Errorf("it would stand beside its successor: %v", got)
+	}
+	r.outside(accept, "claims/ask/a")
+	r.wantStanding(grade, lineage.Good)
+	r.outside("reopen claims/ask/a")
+	r.outside(accept, grade)
+	r.wantStanding(grade, lineage.Moot)
+}
+
+func TestRedoingASumRedoesItsInvalidatedPart(t *testing.T) {
+	for _, hasRun := range []bool{true, false} {
+		r := beforeSum(t, 0, `after: "claims/part/*"`)
+		if hasRun {
+			r.finishItem("claims/sum")
+		}
+		r.outside("invalidate claims/part/0")
+		r.outside(`op retry_items {items {pattern: "claims/sum"} outdated: true}`)
+		r.finishItem("claims/part/0")
+		r.wantStatus("claims/sum", "ready")
+	}
+}

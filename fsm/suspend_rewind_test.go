@@ -193,3 +193,30 @@ func TestOutputThatAWorkerHasKeptDoesNotOutlastItsAnswer(t *testing.T) {
 		}
 	}
 }
+
+func TestAResultFromPartialResultsIsIncomplete(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.wantWait(allParts+" timeout_ms: 0 partial: true", "c1:unspecified")
+	r.must(`op complete {%s result: "0"}`, r.leaseOfParent())
+	if !lineage.HasDoubtfulResult(r.board().Lease("claims/p")) {
+		t.Error(r.board().Lease("claims/p"))
+	}
+}
+
+func TestAWrongSignalIsCorrectedAndNeverRuns(t *testing.T) {
+	const signal = `op enqueue {items {key: "claims/c1" value: "%d" signal: true}}`
+	r := withParent(t, "")
+	r.must(signal, 5)
+	r.wantWait(allParts, "c1:done5")
+	r.must(`op complete {%s result: "5"}`, r.leaseOfParent())
+	if got := r.outside(sendBackChild, true); got.Code != boardpb.Code_CODE_WRONG_STATE {
+		t.Errorf("a worker would get the signal: %v", got)
+	}
+	r.outside("invalidate claims/c1")
+	r.outside(signal, 6)
+	r.wantStanding("claims/p", lineage.Outdated)
+	r.outside(redoParent)
+	r.wantWait(allParts, "c1:done6")
+	everyBoardReplays(t, r.fsm.View())
+}

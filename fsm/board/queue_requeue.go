@@ -61,6 +61,9 @@ func requeueOne(x *state.Txn, key string, status boardpb.ItemStatus, generation 
 // wait for itself. It also refuses a job's retry of an item that max_rounds has parked, and an item that the board would at once
 // park or cancel again for its input.
 func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *boardpb.Result {
+	if isSignal(x, l) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldIsSignal}
+	}
 	if l.State == done && lostInput(x, l) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: l.Key, Field: fieldInput}
 	}

@@ -6,6 +6,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/lineage"
 )
 
 // A signal is an item that is done as it is posted, with its value as its result. It tells a waiting job of something that has
@@ -15,6 +16,7 @@ import (
 const (
 	fieldNoSignal    = "no_signal"    // conflict: the key is that of other work, or of a question
 	fieldOtherSignal = "other_signal" // conflict: the key has a signal with another value
+	fieldIsSignal    = "is_signal"    // wrong_state: a signal cannot be retried
 )
 
 // checkSignal refuses the options that only an item which is going to run can have.
@@ -47,6 +49,9 @@ func repeatsSignal(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 }
 
 func postSignal(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boardpb.Result {
+	if l := x.Lease(item.Key); isSignal(x, l) && lineage.StandingOf(l) == lineage.Invalidated {
+		return replaceSignal(x, l, item)
+	}
 	if itemExists(x, item.Key) || x.IsAskedFor(item.Key) {
 		r := existsAlready(x, item.Key)
 		r.Field = fieldNoSignal
@@ -59,6 +64,26 @@ func postSignal(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *bo
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
+	return finishSignal(x, item, r)
+}
+
+// replaceSignal gives an invalidated signal its new value. What was made from the old one stays outdated until it is redone.
+func replaceSignal(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) *boardpb.Result {
+	w := write{key: item.Key, value: item.Value, source: item.Source, summary: item.Summary, cites: item.Cites, files: item.Attachments}
+	next, r := storeInput(x, l, w)
+	if r != nil {
+		return r
+	}
+	x.PutLease(next)
+	requeue(x, x.Lease(l.Key), "", nil)
+	next = x.CloneLease(x.Lease(l.Key))
+	next.Retried, next.Lineage = nil, nil
+	x.PutLease(next)
+	return finishSignal(x, item, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: item.Key, Version: next.PostedVersion})
+}
+
+// finishSignal makes a ready item done, with the input that r has stored as its result.
+func finishSignal(x *state.Txn, item *boardpb.Item, r *boardpb.Result) *boardpb.Result {
 	const cause = boardpb.EndedBy_ENDED_BY_COMPLETED
 	r.ResultRef = refOf(item.Key, r.Version)
 	l := x.CloneLease(x.NoteCompletion(x.Lease(item.Key), r.ResultRef))
@@ -82,7 +107,9 @@ func explainSignal(r *boardpb.Result) (message, hint string) {
 			"give the signal a key of its own, and let the job wait for that with a timeout; {why $key} shows what is there"
 	case fieldOtherSignal:
 		return fmt.Sprintf("the signal %s was posted already with another value or other files, and the first one stands", r.Key),
-			"give each event a key of its own; {get $key} shows the first one"
+			"give each event a key of its own, or invalidate the first one to correct it; {get $key} shows it"
+	case fieldIsSignal:
+		return r.Key + " is a signal, so no job can run for it", "to correct it, invalidate it and post the signal again; {get $key} shows it"
 	}
 	return "", ""
 }

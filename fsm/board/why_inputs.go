@@ -101,6 +101,6 @@ func whyForgotten(b *state.Board, l *boardpb.Lease) []WhyRow {
 
 // whyLacksInput is the row of an item that the board has parked without a run. The board has written the reason, so it needs no quotes.
 func whyLacksInput(l *boardpb.Lease) WhyRow {
-	return WhyRow{What: "parked", Since: l.EndedWallMs, About: l.Reason + "; restore that and retry it, or let it run without",
+	return WhyRow{What: "parked", Since: l.EndedWallMs, About: l.Reason + "; redo an invalidated input by a retry of this item as outdated, or let it run without",
 		Wording: hint.New("{accept $key}", l.Key)}
 }

@@ -151,7 +151,7 @@ func (x *Txn) judgeSources(l *boardpb.Lease) (r ruling) {
 }
 
 // followCause updates the mark of l, which must be a copy, if a trigger has posted it for a result that is not good. A result that
-// was sent back never returns, so the item is then moot. If the result was accepted, an item that has not begun is free to run.
+// was sent back never returns, so the item is then moot. If the result was accepted, so is the item, unless it was made from others too.
 func (x *Txn) followCause(l *boardpb.Lease) {
 	v := l.Lineage
 	if !lineage.CauseIsOutdated(v) || v.Withdrawn == causeWithdrawn || handsOnAnyResult(x) {
@@ -161,9 +161,19 @@ func (x *Txn) followCause(l *boardpb.Lease) {
 	case cause == nil, lineage.RootPos(cause) != v.RootPos: // the cause was removed
 	case !isDone(cause), cause.Generation != v.CauseGeneration, lineage.StandingOf(cause) == lineage.Moot:
 		lineage.Change(l, func(v *boardpb.Lineage) { v.Withdrawn = causeWithdrawn })
-	case isQueued(l) && lineage.StandingOf(cause) == lineage.Good && cause.Lineage.GetAcceptedRev() > v.OutdatedRev:
+	case lineage.StandingOf(cause) != lineage.Good, cause.Lineage.GetAcceptedRev() <= v.OutdatedRev:
+	case isQueued(l):
 		lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy, v.OutdatedRev = "", 0 })
+	case lineage.StandingOf(l) == lineage.Outdated && x.hasOnlyCause(l):
+		l.Rev = x.changeRev() // a fork of an earlier rev must still have the mark
+		lineage.Change(l, func(v *boardpb.Lineage) {
+			v.Gaps.OutdatedBy, v.OutdatedRev, v.AcceptedRev = "", 0, cause.Lineage.AcceptedRev
+		})
 	}
+}
+
+func (x *Txn) hasOnlyCause(l *boardpb.Lease) bool {
+	return len(l.Needs)+len(l.After) == 0 && l.Lineage.Withdrawn == 0 && x.JobWait(l.Key, "") == nil
 }
 
 // advanceStart carries out the verdict on an item. It judges the item anew, because other follow-ups have run since.

@@ -7,9 +7,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A job that waits for an incomplete ("doubtful") result makes one itself. The flag for that is DoubtfulWait, in the JobWait with the
+// A job that waits for an incomplete ("doubtful") result, or goes on without a result, makes one itself. The flag for that is DoubtfulWait, in the JobWait with the
 // name "", which holds what concerns the job as a whole.
 //
 // Below feature level 7, a job keeps its steps and children when a failed wait begins anew, and the flag KeptWork says so.
@@ -49,11 +50,16 @@ func (x *Txn) forgetDoubtsOf(w *boardpb.JobWait) {
 	}
 	name := ""
 	x.eachFinishedWait(w.Key, func(other *boardpb.JobWait) {
-		if other.Doubtful > 0 && other.Name != w.Name {
+		if (other.Doubtful > 0 || x.leavesGap(other)) && other.Name != w.Name {
 			name = cmp.Or(name, other.Name)
 		}
 	})
 	x.setDoubtfulWait(w.Key, name)
+}
+
+// leavesGap tells whether a job has got an answer that lacks results, so that its own result will be incomplete.
+func (x *Txn) leavesGap(w *boardpb.JobWait) bool {
+	return isAnswered(w) && leaseinfo.LacksResults(w) && !handsOnAnyResult(x)
 }
 
 func (x *Txn) setDoubtfulWait(key, name string) {

@@ -30,6 +30,9 @@ func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 	if !proto.Equal(next, w) {
 		x.putJobWait(next)
 	}
+	if x.leavesGap(next) && x.JobWait(w.Key, "").DoubtfulWait == "" {
+		x.setDoubtfulWait(w.Key, w.Name)
+	}
 	if isUnusedFailure(next) {
 		job := proto.CloneOf(x.JobWait(w.Key, ""))
 		job.SawFailure = true

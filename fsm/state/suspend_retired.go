@@ -132,10 +132,15 @@ func (x *Txn) eachAwaitedResult(key string, limit int, each func(ref string)) (a
 		return true
 	}
 	afterChildren := key + "\x00\x01"
+	var first *boardpb.Awaited // a wait for any of its items hands on only this one
 	return x.walkRecordsOf(key, afterChildren, func(a *boardpb.Awaited) bool {
 		x.s.budget.Spend(budget.Read)
 		w := x.JobWait(key, a.Name)
-		if wasUsed := isAnswered(w) && a.ResultRef != ""; wasUsed && (!a.Withdrawn || w.Outdated) && limit > 0 {
+		if first.GetName() != a.Name {
+			first = x.firstResultOf(w)
+		}
+		cameTooLate := first != nil && first.Item != a.Item
+		if wasUsed := isAnswered(w) && a.ResultRef != "" && !cameTooLate; wasUsed && (!a.Withdrawn || w.Outdated) && limit > 0 {
 			each(a.ResultRef)
 		}
 		limit--

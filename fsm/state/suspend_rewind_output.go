@@ -19,12 +19,8 @@ func (x *Txn) forgetOutput(key string) {
 	l = CloneLease(l)
 	l.FinishedOn, l.Previous = "", slices.Clone(l.Previous)
 	for i, p := range l.Previous {
-		p = ClonePrevious(p)
-		p.Forgotten = true
-		if len(p.PartialRefs) > 0 {
-			p.OutdatedRefs, p.PartialRefs = p.PartialRefs, nil
-		}
-		l.Previous[i] = p
+		l.Previous[i] = WithOutdatedWork(p)
+		l.Previous[i].Forgotten = true
 	}
 	x.PutLease(l)
 }

@@ -36,8 +36,13 @@ func (s *step) runWhere(test func(*boardpb.Lease) bool, field string, visit chan
 }
 
 func (s *step) mayAccept(l *boardpb.Lease) bool {
-	// A pattern leaves moot items alone, because a review loop leaves one behind for each result that it has rejected.
-	if l.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE {
+	isMoot := l.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE
+	// The trigger posts another item when the cause is redone, and the next stage would get both. Accepting the cause accepts this one.
+	if lineage.CauseIsOutdated(l.Lineage) && (isMoot || lineage.OutdatedBy(s.x.Lease(l.Lineage.CauseItem)) != "") {
+		return false
+	}
+	// A pattern leaves alone the items that a trigger has posted for invalidated records.
+	if isMoot {
 		return l.Status() != held && (s.single() || len(s.items.Keys) > 0)
 	}
 	hasOutdatedCopy := l.Status() == blocked && lineage.CauseIsOutdated(l.Lineage)

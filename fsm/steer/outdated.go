@@ -141,6 +141,11 @@ func (r retrier) countOutdated(l *boardpb.Lease) {
 	const goesBack = true
 	s := r.sourceOf(l, goesBack)
 	for user := r.nextOutdated(&s); user != nil; user = r.nextOutdated(&s) {
+		// A triggered item cannot be redone and holds nothing up, so name what was made from it.
+		if user.Lineage.GetCauseItem() == l.Key && !retryLeavesParents(r.x) {
+			r.countOutdated(user)
+			continue
+		}
 		if r.selects(user) && r.mayChange(user) || r.countedEarlier(user) {
 			continue
 		}

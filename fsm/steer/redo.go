@@ -8,12 +8,13 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// This file has the retry that selects outdated items. It first redoes the outdated items that a selected one was made from,
+// This file has the retry that selects outdated items. It first redoes the outdated and invalidated results that a selected one was made from,
 // because that one would otherwise be stuck behind them.
 
 // isOutdated leaves out the jobs that this retry has redone. They go back only after its last step, and look outdated until then.
 func (r retrier) isOutdated(l *boardpb.Lease) bool {
-	return lineage.IsOutdated(l) && !r.x.AwaitsVerdict(l.Key)
+	isNamedAndLacks := l.GetLineage().GetLacksInput() && l.Key == r.items.Pattern // its input may be an invalidated result
+	return (lineage.IsOutdated(l) || isNamedAndLacks) && !r.x.AwaitsVerdict(l.Key)
 }
 
 func (r retrier) visitOutdated(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {

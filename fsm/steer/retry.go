@@ -205,7 +205,8 @@ func (r retrier) retryPrerequisites(l *boardpb.Lease) (finished bool) {
 // goesFirst tells whether a prerequisite, which may be nil, is retried before the item that waits for it.
 func (r retrier) goesFirst(l *boardpb.Lease) bool {
 	if r.redoes {
-		return r.isOutdated(l) && r.mayChange(l) && r.inScope(l)
+		isWithdrawn := r.isOutdated(l) || lineage.StandingOf(l) == lineage.Invalidated
+		return isWithdrawn && r.mayChange(l) && r.inScope(l)
 	}
 	return r.selects(l) && r.mayChange(l)
 }

@@ -52,7 +52,7 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 		warnings = append(warnings, "the job keeps "+KeptWork(last)+"; if they depend on that wait, retry the item and forget its steps")
 	}
 	if wait := notes.GetDoubtfulWait(); wait != "" {
-		warnings = append(warnings, fmt.Sprintf("the wait %q has a result that is incomplete or may be wrong; the results of its items say which, and why", wait))
+		warnings = append(warnings, fmt.Sprintf("the wait %q lacks a result, or has one that is incomplete or may be wrong; the results of its items say which, and why", wait))
 	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))
@@ -114,7 +114,7 @@ func ResultWarnings(item DoneItem) (warnings []string) {
 		warnings = append(warnings, "the result may be incomplete, because its job kept "+KeptWork(last)+"; if they depend on that wait, retry the item with the status done")
 	}
 	if wait := item.GetDoubtfulWait(); wait != "" {
-		warnings = append(warnings, fmt.Sprintf("the result is incomplete: the wait %q gave its job a result that is incomplete or may be wrong; "+
+		warnings = append(warnings, fmt.Sprintf("the result is incomplete: the wait %q lacked a result, or gave its job a result that is incomplete or may be wrong; "+
 			"the results of its items say which, and why", wait))
 	}
 	return warnings
