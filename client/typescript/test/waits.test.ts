@@ -165,7 +165,7 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
       await job.sleep("nap", 50);
       return job.waitFor("parts", "claims/part/*");
     });
-    assert.match(reason, /would mix/);
+    assert.match(reason, /differs from the earlier ones/);
   });
 
   test("that has failed leaves a question whose answer gets a warning", async () => {
