@@ -161,11 +161,7 @@ func (x *Txn) joinRuns(follower *boardpb.Lease) {
 // runsOfFollower lists a follower's own run of a pattern, and the later ones.
 func (x *Txn) runsOfFollower(follower *boardpb.Lease, entry string) []*boardpb.PatternRun {
 	v := x.runs(entry)
-	return v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool {
-		// A follower may be retried for each night's new items, and so leave its first run behind. It does not if old items were redone.
-		isNewNight := !run.Redoes && run.FromPos <= follower.Lineage.GetAfterPos() && !handsOnAnyResult(x)
-		return run.Begun && (run.FromPos <= follower.PostedPos || isNewNight)
-	}):]
+	return v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= follower.PostedPos }):]
 }
 
 // goneFor counts the removed items of those runs.
@@ -179,7 +175,13 @@ func (x *Txn) goneFor(follower *boardpb.Lease, entry string) (gone, perhaps uint
 // lostSincePosted tells whether an input was removed from a follower's run after the follower was posted. Of earlier removals the
 // board cannot tell whether they belong to that run, so those only make the result incomplete.
 func (x *Txn) lostSincePosted(follower *boardpb.Lease, entry string) bool {
-	return slices.ContainsFunc(x.runsOfFollower(follower, entry), func(run *boardpb.PatternRun) bool { return run.RemovedPos > follower.PostedPos })
+	// A follower may be retried for each night's new items, and so leave its first run behind. It does not if old items were redone.
+	runs := x.runsOfFollower(follower, entry)
+	isNewNight := func(run *boardpb.PatternRun) bool {
+		return run.Begun && !run.Redoes && run.FromPos <= follower.Lineage.GetAfterPos()
+	}
+	runs = runs[lastRun(&boardpb.PatternRuns{Runs: runs}, isNewNight):]
+	return slices.ContainsFunc(runs, func(run *boardpb.PatternRun) bool { return run.RemovedPos > follower.PostedPos })
 }
 
 // eachRunsOf calls each for the patterns with a record that cover an item, in their order.
