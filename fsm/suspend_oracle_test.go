@@ -260,7 +260,8 @@ func (m *modelWait) noteRetries(before *state.Board, items map[string]*boardpb.L
 		hasStopped := m.isRetried || !before.Lease(m.op.Key).Pending()
 		cameLate := items[key].Status().Word() == "done" && (hasStopped || items[key].Question)
 		isLacking := !strings.HasPrefix(answer, "STATUS_DONE")
-		if isLacking && (wasRetried || cameLate) {
+		changedUnread := !m.isRead && before.Lease(key).Status() != items[key].Status()
+		if isLacking && (wasRetried || cameLate || changedUnread) {
 			m.isMended = true
 		}
 		if !isLacking && lineage.StandingOf(items[key]) != lineage.Good {

@@ -132,11 +132,10 @@ func TestAWaitForAnyItemKeepsItsFirstResult(t *testing.T) {
 	r.wantFirst("claims/b")
 	r.must("op release {%s}", r.leaseOfParent())
 	for i, key := range []string{"claims/a", "claims/b"} {
-		r.must("reopen %s", key)
-		r.settle()
+		r.outside("invalidate %s", key)
 		w := r.board().JobWait("claims/p", "w")
 		if stands := w.State == boardpb.JobWait_STATE_OVER && !w.Outdated; stands != (i == 0) {
-			t.Errorf("only the first result can undo the answer; %s was sent back, and the wait is %v", key, w)
+			t.Errorf("only the first result can undo the answer; %s was invalidated, and the wait is %v", key, w)
 		}
 	}
 }

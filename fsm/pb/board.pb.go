@@ -12685,8 +12685,8 @@ type Lineage struct {
 	AcceptedRev uint64 `protobuf:"varint,19,opt,name=accepted_rev,json=acceptedRev,proto3" json:"accepted_rev,omitempty"` // at which somebody accepted its outdated result or the gaps in its input
 	// Its nearest ancestor among the jobs that post children is the item whose key has this sum (see Lease.child_of), unless that
 	// item was posted after parent_pos.
-	ParentSum     uint64 `protobuf:"varint,21,opt,name=parent_sum,json=parentSum,proto3" json:"parent_sum,omitempty"`
 	ParentPos     uint64 `protobuf:"varint,20,opt,name=parent_pos,json=parentPos,proto3" json:"parent_pos,omitempty"`
+	ParentSum     uint64 `protobuf:"varint,21,opt,name=parent_sum,json=parentSum,proto3" json:"parent_sum,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12854,16 +12854,16 @@ func (x *Lineage) GetAcceptedRev() uint64 {
 	return 0
 }
 
-func (x *Lineage) GetParentSum() uint64 {
+func (x *Lineage) GetParentPos() uint64 {
 	if x != nil {
-		return x.ParentSum
+		return x.ParentPos
 	}
 	return 0
 }
 
-func (x *Lineage) GetParentPos() uint64 {
+func (x *Lineage) GetParentSum() uint64 {
 	if x != nil {
-		return x.ParentPos
+		return x.ParentSum
 	}
 	return 0
 }
@@ -19607,9 +19607,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\faccepts_gaps\x18\x12 \x01(\bR\vacceptsGaps\x12!\n" +
 	"\faccepted_rev\x18\x13 \x01(\x04R\vacceptedRev\x12\x1d\n" +
 	"\n" +
-	"parent_sum\x18\x15 \x01(\x04R\tparentSum\x12\x1d\n" +
+	"parent_pos\x18\x14 \x01(\x04R\tparentPos\x12\x1d\n" +
 	"\n" +
-	"parent_pos\x18\x14 \x01(\x04R\tparentPos\"f\n" +
+	"parent_sum\x18\x15 \x01(\x04R\tparentSum\"f\n" +
 	"\tWithdrawn\x12\x19\n" +
 	"\x15WITHDRAWN_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fWITHDRAWN_CAUSE\x10\x01\x12\x13\n" +

@@ -146,7 +146,7 @@ def test_a_retry_from_a_step_posts_its_children_anew(board, naming, second_draft
     assert seen == ["old a", f"new {second_draft}"]
 
 
-@pytest.mark.parametrize("kept", ["step"])
+@pytest.mark.parametrize("kept", ["step", "output"])
 @pytest.mark.parametrize("how", ["corrected", "corrected alone", "from a step", "afresh"])
 def test_what_this_machine_has_kept_is_not_used(board, configure, kept, how):
     def job(lease):
