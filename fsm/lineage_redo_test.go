@@ -137,3 +137,29 @@ func TestAJobThatGoesBackResumesFromNoPartialWork(t *testing.T) {
 		}
 	}
 }
+
+func TestNoAttemptResumesFromWorkOnAnInputThatWasRedone(t *testing.T) {
+	for _, inputs := range []string{`after: "claims/part/*"`, `needs: "claims/part/0"`} {
+		for _, when := range []string{"never", "while it runs", "between its attempts"} {
+			r := pipelineAt(t, MaxLevel, 0, "")
+			r.must("enqueue claims/part/0 1")
+			r.must(`op enqueue {items {key: "claims/p" value: "1" %s}}`, inputs)
+			r.finishItem("claims/part/0")
+			redoIf := func(now string) {
+				if now == when {
+					r.outside("reopen claims/part/0")
+					r.finishItem("claims/part/0")
+				}
+			}
+			r.must("claim claims/p")
+			redoIf("while it runs")
+			r.must(`op set {key: "results/w1/state" value: "1" for_claim {%s}}`, r.leaseOfParent())
+			r.must("op release {%s}", r.leaseOfParent())
+			redoIf("between its attempts")
+			attempt := r.must("claim claims/p").Previous[0]
+			if resumes := len(attempt.PartialRefs) > 0; resumes != (when == "never") {
+				t.Errorf("%s, redone %s: the claim tells of %v", inputs, when, attempt)
+			}
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
 // OutdateWork marks the partial work of all earlier attempts at l, which must be a copy, as outdated.
@@ -20,4 +21,25 @@ func WithOutdatedWork(p *boardpb.Previous) *boardpb.Previous {
 		p.OutdatedRefs, p.PartialRefs = p.PartialRefs, nil
 	}
 	return p
+}
+
+// outdateWorkOnOldInputs keeps an attempt from resuming work that was made from other results than its own. It runs when the record
+// of an item changes from old to l. An input that changes during an attempt has marked the item, and a later change shows at the grant.
+func (x *Txn) outdateWorkOnOldInputs(old, l *boardpb.Lease) {
+	hasWork := func(p *boardpb.Previous) bool { return len(p.PartialRefs) > 0 }
+	newest := slices.IndexFunc(l.Previous, hasWork)
+	if newest < 0 || isDone(l) || handsOnAnyResult(x) {
+		return
+	}
+	switch {
+	case isHeld(old):
+		if hasEnded := !isHeld(l) || l.Generation != old.Generation; hasEnded && lineage.OutdatedBy(old) != "" {
+			OutdateWork(l)
+		}
+	case isHeld(l):
+		ref, _ := ParseRef(l.Previous[newest].PartialRefs[0])
+		if x.inputsChangedAfter(l, x.HeaderAt(ref.Key, ref.Number).GetRev()) {
+			OutdateWork(l)
+		}
+	}
 }

@@ -68,6 +68,7 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 		return
 	}
 	forgetVerdicts(old, l)
+	x.outdateWorkOnOldInputs(old, l)
 	// Only a pending follower waits for a feeder.
 	if l.Lineage.GetFeeder() != "" && len(activeAfter(l)) == 0 {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.Feeder = "" })

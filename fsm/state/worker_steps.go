@@ -233,11 +233,12 @@ func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 
 // hasNewerResults tells whether a prerequisite has got or lost a result since the item's steps were made. It looks at only one
 // step. That is enough, because this check runs at every grant, so all steps of an item rest on the same results.
-func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
-	if !x.HasSteps(l.Key) {
-		return false
-	}
-	inputsRev := cmp.Or(x.JobWait(l.Key, "").GetInputsRev(), x.firstStep(l.Key).GetInputsRev())
+func (x *Txn) hasNewerResults(l *boardpb.Lease) bool {
+	return x.HasSteps(l.Key) && x.inputsChangedAfter(l, cmp.Or(x.JobWait(l.Key, "").GetInputsRev(), x.firstStep(l.Key).GetInputsRev()))
+}
+
+// inputsChangedAfter tells whether a prerequisite of an item has got or lost a result after a rev.
+func (x *Txn) inputsChangedAfter(l *boardpb.Lease, inputsRev uint64) (newer bool) {
 	for _, entry := range slices.Concat(l.Needs, l.After) {
 		p, _ := ParsePattern(entry)
 		leaseTable.on(x.b).index.Ascend(p.Prefix(), func(key string, r *Record[storedLease]) bool {
