@@ -17,9 +17,6 @@ type longRun struct {
 }
 
 func TestOneRunSurvivesADeploySignalsCorrectionsAndKilledLeaders(t *testing.T) {
-	if workersSystem().wine {
-		t.Skip("no part of this run depends on the worker's system")
-	}
 	t.Parallel()
 	r := newLongRun(t)
 	r.deploy("v1")
