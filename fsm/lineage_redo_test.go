@@ -163,3 +163,18 @@ func TestNoAttemptResumesFromWorkOnAnInputThatWasRedone(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAcceptedResultIsOutdatedAgainWhenItsOutdatedInputIsInvalidated(t *testing.T) {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	r.must("enqueue claims/a 1")
+	r.must("enqueue claims/b 1 needs=claims/a")
+	r.must("enqueue claims/c 1 needs=claims/b")
+	for _, key := range []string{"claims/a", "claims/b", "claims/c"} {
+		r.finishItem(key)
+	}
+	r.outside("reopen claims/a")
+	r.outside(`op edit_items {items {pattern: "claims/c"} accept: true}`)
+	r.wantStanding("claims/c", lineage.Good)
+	r.outside("invalidate claims/b")
+	r.wantStanding("claims/c", lineage.Outdated)
+}

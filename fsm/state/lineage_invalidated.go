@@ -121,7 +121,7 @@ func (x *Txn) withdrawCiting(l *boardpb.Lease, header *boardpb.Entry, w withdraw
 func (x *Txn) markWithdrawn(l *boardpb.Lease, what boardpb.Lineage_Withdrawn, w withdrawal) {
 	x.s.budget.Spend(2 * changePrice(l))
 	x.spoilSteps(l.Key)
-	wasGood := lineage.StandingOf(l) == lineage.Good
+	was := lineage.StandingOf(l)
 	l = CloneLease(l)
 	lineage.Change(l, func(v *boardpb.Lineage) {
 		if v.Withdrawn == 0 || what < v.Withdrawn {
@@ -132,7 +132,7 @@ func (x *Txn) markWithdrawn(l *boardpb.Lease, what boardpb.Lineage_Withdrawn, w 
 		}
 	})
 	x.PutLease(l)
-	if wasGood {
+	if was == lineage.Good || was == lineage.Outdated { // somebody may have accepted what was made from an outdated result
 		x.outdate(l, w)
 	}
 }
