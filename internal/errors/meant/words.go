@@ -213,7 +213,7 @@ var Flags = []Flag{
 	{"post", "depends-on depends blocked-by requires", "--needs", ""},
 	{"post", "sync await", "--result", ""},
 	{"post", "retries max-retries attempts max-attempts backoff", "", "the worker decides on retries, with --max-attempts and --retry-after"},
-	{"post", "id job-id task-id name", "", "an item's key is its id, as in: post emails/welcome VALUE"},
+	{"post", "id job-id task-id", "", "an item's key is its id, as in: post emails/welcome VALUE"},
 	{"post", "unique uniq dedupe dedup deduplicate distinct skip-existing skip-duplicates if-absent", "", "an item with a key is posted once: with --from, write --key 'QUEUE/{@hash}' in place of --to; otherwise: post QUEUE/ID VALUE --accept-identical"},
 	{"post", "limit n head sample", "", "post takes all rows; for the first few, pipe them into --from -"},
 	{"post append", "no-header", "--columns", "it names the columns of a table without a header, as in --columns id,text"},

@@ -89,7 +89,7 @@ func sections(root *cobra.Command) (all []section) {
 		{"Log in to a cluster", "login logout profile"},
 		{"Share findings, search them and react to them", "append search trigger trace invalidate who-read"},
 		{"Run a work queue", "post work results claims why waits logs landing"},
-		{"Steer the work in a queue", "answer cancel failures retry edit queue purge"},
+		{"Steer the work in a queue", "answer cancel failures retry accept edit queue purge"},
 		{"Read and write keys", "get set mutate list delete txn watch history diff dump"},
 		{"Connect an agent", "mcp agent-prompt view tool"},
 		{"Hold a lease from a script", "run claim complete fail release heartbeat loop needs progress step steps"},
