@@ -106,17 +106,16 @@ func (r *rig) wantFailure(ended <-chan outcome, field, text string) *boardpb.Res
 	return e.Result
 }
 
-func TestAnItemThatIsDoneAlreadyGivesItsResultAndItsWarnings(t *testing.T) {
+func TestAnItemThatIsDoneAlreadyGivesItsResultUnlessThatIsInvalidated(t *testing.T) {
 	run(t, 1, func(r *rig) {
 		posted := r.post("claims/a")
 		r.complete("claims/a", "42")
 		r.wantResult(r.start("claims/a", posted), "42")
 		afterCompletion := r.post("claims/b")
-		r.must(r.board.Invalidate(r.Context(), "claims/a@2", "wrong"))
 		r.wantResult(r.start("claims/a", afterCompletion), "42")
-		item := r.wantResult(r.start("claims/a", resultwait.Options{}), "42")
-		if got := resultwait.Warnings(item); !slices.Equal(got, []string{"the result claims/a@2 was invalidated by orc"}) {
-			r.Errorf("got the warnings %q", got)
+		r.must(r.board.Invalidate(r.Context(), "claims/a@2", "wrong"))
+		for _, opts := range []resultwait.Options{afterCompletion, {}} {
+			r.wantFailure(r.start("claims/a", opts), "invalidated", "its result was marked as wrong")
 		}
 	})
 }
