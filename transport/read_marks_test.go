@@ -31,9 +31,11 @@ func TestAFollowerMarksTheGrantsThatItPassesOn(t *testing.T) {
 			return answer.GetResult()
 		}
 		loop = do(`loop_open {}`).Loop
-		do(`trigger_add {name: "verify" on: "findings/*" post: "claims/v-"}`)
 		do(`append {key: "findings/a" value: "1"}`)
+		do(`enqueue {items {key: "claims/a" value: "1" cites: "findings/a@1"}}`)
+		do(`trigger_add {name: "verify" on: "findings/*" post: "claims/v-"}`)
 		do(`invalidate {ref: "findings/a@1"}`)
+		do(`edit_items {items {pattern: "claims/a"} accept: true}`)
 		const claim = `idempotency_key: "first" claim_next {pattern: "claims/*"}`
 		grants, waited := map[string]*boardpb.Result{"at once": do(claim), "repeated": do(claim)}, make(chan *boardpb.Result)
 		go func() { waited <- do(`idempotency_key: "second" claim_next {pattern: "claims/*" wait_ms: 30000}`) }()

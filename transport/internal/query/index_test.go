@@ -219,6 +219,7 @@ func (w *searchWalk) change(kind string) *boardpb.Result {
 		do(`complete {key: %q generation: %d result: %q}`, key, w.now().Lease(key).GetGeneration(), value)
 		do(`retry_items {items {pattern: %q statuses: ITEM_STATUS_DONE}}`, key)
 		do(`invalidate {ref: "%s@%d" reason: "wrong"}`, key, w.now().Lease(key).GetPostedVersion())
+		do(`edit_items {items {pattern: %q} accept: true}`, key)
 		do(`claim {key: %q}`, key)
 		return do(`set {key: %q generation: %d value: "1" overwrite: true}`, key, w.now().Lease(key).GetGeneration())
 	case "retry":
