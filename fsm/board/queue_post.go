@@ -168,7 +168,8 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 	wasNeverPosted := !l.GetPosted() && !taken && x.AtLevel(state.Level3)
 	hasOtherInput := input != nil && !isInput(input, item.Value, item.Attachments)
 	// A signal comes here only as a repeat. Work never equals a signal, which no worker has run.
-	different := !item.Signal && (wasNeverPosted || hasOtherInput || isSignal(x, l))
+	isOtherWork := wasNeverPosted || hasOtherInput
+	different := !item.Signal && (isOtherWork || isSignal(x, l))
 	tally.Existing++
 	if different {
 		tally.Different++

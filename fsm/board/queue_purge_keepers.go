@@ -99,7 +99,8 @@ func (s *keeperSearch) consider(key string) (finished bool) {
 	}
 	for i, next := range s.free {
 		l := s.x.Lease(next)
-		if i > 0 && s.isFull() || !s.dryRun && s.awaitsFollowUp(l) {
+		isFull := i > 0 && s.isFull() // a step always takes its first item, so that the purge gets on
+		if isFull || !s.dryRun && s.awaitsFollowUp(l) {
 			return false
 		}
 		s.x.Budget().Spend(2 * budget.Change)

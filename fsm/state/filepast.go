@@ -293,6 +293,7 @@ func (s *soundness) files() {
 	})
 	memberTable.on(s.b).scan(func(name string, r *Record[*boardpb.Member]) bool {
 		m := r.newest()
-		return s.must(name != "" && areWindowTimes(append(slices.Clip(m.WritesTMs), m.RefusedTMs)...) && within(m.LastTMs, m.WaitMs, m.IdleMs, m.IdleTMs) && slices.IsSorted(m.WritesTMs), "member %q is incomplete", name)
+		hasValidWindow := areWindowTimes(append(slices.Clip(m.WritesTMs), m.RefusedTMs)...) && slices.IsSorted(m.WritesTMs)
+		return s.must(name != "" && hasValidWindow && within(m.LastTMs, m.WaitMs, m.IdleMs, m.IdleTMs), "member %q is incomplete", name)
 	})
 }

@@ -95,7 +95,9 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 // forgetVerdicts clears in l what held only for the result, or for the parking, that the item has just left behind.
 func forgetVerdicts(old, l *boardpb.Lease) {
 	v := l.Lineage
-	if leavesResult := isDone(old) && !isDone(l); leavesResult && (v.GetAcceptedRev() > 0 || v.GetWithdrawn() == resultWithdrawn) {
+	leavesResult := isDone(old) && !isDone(l)
+	hasVerdict := v.GetAcceptedRev() > 0 || v.GetWithdrawn() == resultWithdrawn
+	if leavesResult && hasVerdict {
 		lineage.Change(l, func(v *boardpb.Lineage) {
 			v.AcceptedRev = 0
 			if v.Withdrawn == resultWithdrawn {

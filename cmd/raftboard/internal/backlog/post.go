@@ -244,8 +244,9 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		}
 	}
 
-	isOrdered := item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 || item.AcceptGaps
-	isPlain := !isOrdered && !isSteered(item) && !identical
+	isOrdered := item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0
+	hasOptions := isOrdered || isSteered(item) || item.AcceptGaps
+	isPlain := !hasOptions && !identical
 	cmd := &boardpb.Command{}
 	if isPlain && hasNamespace {
 		cmd.Op = &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value, Attachments: item.Attachments}}
