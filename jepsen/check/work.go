@@ -21,8 +21,10 @@ type item struct {
 	acked      []uint64           // operations that were told "ok"
 	ackedAt    time.Duration
 	windows    []*Window
-	claimSaid  map[uint64][]string // generation → what the next claim told of its partial work
+	claimSaid  map[uint64]*boardpb.Previous // generation → what the next claim told of that attempt
 	claimIndex map[uint64]uint64
+	inputs     []string // the keys and patterns that it needs or comes after
+	changedAt  []uint64 // the entries that gave it a result, or sent one back
 }
 
 // Work checks W5 on the whole history. Q1: an item is completed at most once, and every
@@ -39,7 +41,7 @@ func Work(h *history.History, a *Order, windows []*Window) (found []Finding) {
 	for _, key := range keys {
 		it := items[key]
 		found = append(found, it.once()...)
-		found = append(found, it.handedOn()...)
+		found = append(found, it.handedOn(items)...)
 		found = append(found, it.lateOnes(h)...)
 		found = append(found, it.inTime(h)...)
 	}
@@ -107,7 +109,7 @@ func collect(h *history.History, a *Order, windows []*Window) map[string]*item {
 	items := map[string]*item{}
 	get := func(key string) *item {
 		if items[key] == nil {
-			items[key] = &item{key: key, claimSaid: map[uint64][]string{}, claimIndex: map[uint64]uint64{}}
+			items[key] = &item{key: key, claimSaid: map[uint64]*boardpb.Previous{}, claimIndex: map[uint64]uint64{}}
 		}
 		return items[key]
 	}
@@ -138,13 +140,14 @@ func collect(h *history.History, a *Order, windows []*Window) map[string]*item {
 		case *boardpb.Command_Enqueue:
 			if r.OK() {
 				for _, item := range o.Enqueue.Items {
-					get(item.Key).posted = true
+					it := get(item.Key)
+					it.posted, it.inputs = true, slices.Concat(it.inputs, item.Needs, item.After)
 				}
 			}
 		case *boardpb.Command_Complete:
 			it := get(o.Complete.Key)
 			if r.OK() {
-				it.completes = append(it.completes, r)
+				it.completes, it.changedAt = append(it.completes, r), append(it.changedAt, r.Index)
 			} else if lost(r.Result) || takenAway(r.Result) {
 				it.late = append(it.late, r)
 			}
@@ -163,7 +166,7 @@ func collect(h *history.History, a *Order, windows []*Window) map[string]*item {
 			for _, key := range a.leases.selected[placeOf(r)].all() {
 				it := get(key)
 				if len(it.completes) == 1 { // more of them stay, for Q1
-					it.completes = nil
+					it.completes, it.changedAt = nil, append(it.changedAt, r.Index)
 				}
 				it.cancelled = false
 			}
@@ -195,7 +198,7 @@ func takenAway(r *boardpb.Result) bool {
 func (it *item) claimed(r *history.Applied) {
 	for _, p := range r.Result.Previous {
 		if it.claimIndex[p.Generation] == 0 {
-			it.claimSaid[p.Generation], it.claimIndex[p.Generation] = p.PartialRefs, r.Index
+			it.claimSaid[p.Generation], it.claimIndex[p.Generation] = p, r.Index
 		}
 	}
 }
@@ -231,21 +234,35 @@ func keyAndVersion(ref string) (key string, version uint64) {
 	return key, version
 }
 
-// handedOn is the half of Q3 that concerns partial work: the next claimant is told of it.
-func (it *item) handedOn() (found []Finding) {
+// handedOn is the half of Q3 that concerns partial work: the next claimant is told of it. The work may be called outdated
+// only if an input of the item has changed since the attempt began.
+func (it *item) handedOn(items map[string]*item) (found []Finding) {
 	for _, w := range it.windows {
 		index := it.claimIndex[w.Generation]
 		if index == 0 {
 			continue // nobody claimed it afterwards
 		}
+		said := it.claimSaid[w.Generation]
 		for _, ref := range w.partial {
-			if !namesSameOrNewer(it.claimSaid[w.Generation], ref) {
+			rightlyOutdated := namesSameOrNewer(said.OutdatedRefs, ref) && it.inputChanged(items, w.granted.index, index)
+			if !namesSameOrNewer(said.PartialRefs, ref) && !rightlyOutdated {
 				found = append(found, violation("Q3", "what %s stored under generation %d of %s (%s) was not told to the next claimant",
 					w.Owner, w.Generation, it.key, ref).at(index))
 			}
 		}
 	}
 	return found
+}
+
+// inputChanged tells whether an input of the item got or lost a result in the entries from first to last.
+func (it *item) inputChanged(items map[string]*item, first, last uint64) bool {
+	isBetween := func(index uint64) bool { return first <= index && index <= last }
+	for key, input := range items {
+		if input != it && matchesAny(key, it.inputs...) && slices.ContainsFunc(input.changedAt, isBetween) {
+			return true
+		}
+	}
+	return false
 }
 
 func (it *item) lateOnes(h *history.History) (found []Finding) {

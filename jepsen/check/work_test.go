@@ -27,6 +27,7 @@ type goodWork struct {
 	unposted  bool
 	undone    bool
 	rewritten bool // the partial work has a second version
+	newInput  bool // the item comes after another one, which is completed between the two claims
 }
 
 func newWork() *goodWork {
@@ -59,6 +60,17 @@ func (w *goodWork) judge(t *testing.T) []check.Finding {
 	if w.rewritten {
 		b.do("a", 0, &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: "results/a/part", Overwrite: true,
 			ForClaim: &boardpb.LeaseRef{Key: "claims/i", Generation: 1}}}}, ok(5, 2))
+	}
+	if w.newInput {
+		items := []*boardpb.Item{{Key: "claims/i", After: []string{"claims/page-*"}}, {Key: "claims/page-1"}}
+		b.do("", 0, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: items}}}, ok(5, 1))
+		b.open("c", 5).claim("c", 1, "claims/page-1", 1, 3000, 5).complete("c", 9, "claims/page-1", 1, "c's", done(5, 1, "results/c/r@1"))
+		for _, reader := range []string{"r1", "r2"} {
+			w.h.Finals = append(w.h.Finals,
+				history.Final{Reader: reader, Entry: &boardpb.Entry{Key: "claims/page-1", Version: 1}},
+				history.Final{Reader: reader, Entry: &boardpb.Entry{Key: "results/c/r", Version: 1, Value: []byte("c's")}},
+				history.Final{Reader: reader, Lease: &boardpb.Lease{Key: "claims/page-1", State: boardpb.LeaseState_LEASE_STATE_DONE, ResultRef: "results/c/r@1"}})
+		}
 	}
 	b.at(24_000).claim("b", 1, "claims/i", 2, 3000, 6, w.previous)
 	if !w.undone {
@@ -93,6 +105,15 @@ func TestTheWorkCheckerJudgesHandWrittenHistories(t *testing.T) {
 		{"Q3: the next claimant is not told of partial work", "Q3", func(w *goodWork) { w.previous.PartialRefs = nil }},
 		{"good: the next claimant is told of the newest version only", "", func(w *goodWork) {
 			w.rewritten, w.previous = true, expired("a", 1, "results/a/part@2")
+		}},
+		{"Q3: partial work is called outdated, and no input has changed", "Q3", func(w *goodWork) {
+			w.previous.PartialRefs, w.previous.OutdatedRefs = nil, w.previous.PartialRefs
+		}},
+		{"good: partial work is called outdated after an input has changed", "", func(w *goodWork) {
+			w.newInput, w.previous.PartialRefs, w.previous.OutdatedRefs = true, nil, w.previous.PartialRefs
+		}},
+		{"Q3: partial work is not named at all after an input has changed", "Q3", func(w *goodWork) {
+			w.newInput, w.previous.PartialRefs = true, nil
 		}},
 		{"Q3: the next claimant is told of an old version only", "Q3", func(w *goodWork) { w.rewritten = true }},
 		{"Q4: the result is another one", "Q4", func(w *goodWork) {
