@@ -50,11 +50,11 @@ func Get(b *state.Board, key string) (*boardpb.Entry, uint64, *boardpb.Lease, bo
 
 // Marks are those of the entries of an answer, of those that have one.
 func Marks(b *state.Board, entries ...*boardpb.Entry) (marks []*boardpb.Mark) {
-	if b.Invalidations() == 0 {
+	if !b.HasMarks() {
 		return nil
 	}
 	for _, e := range entries {
-		if m := b.Mark(e); e != nil && m != nil {
+		if m := b.ValueMark(e); e != nil && m != nil {
 			marks = append(marks, m)
 		}
 	}

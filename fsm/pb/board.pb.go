@@ -1334,7 +1334,7 @@ type Lineage_Withdrawn int32
 
 const (
 	Lineage_WITHDRAWN_UNSPECIFIED Lineage_Withdrawn = 0
-	Lineage_WITHDRAWN_CAUSE       Lineage_Withdrawn = 1 // a trigger posted it for a record that was sent back or invalidated, so it counts as cancelled
+	Lineage_WITHDRAWN_CAUSE       Lineage_Withdrawn = 1 // a trigger posted it for a withdrawn record, or its job has forgotten it, so it counts as cancelled
 	Lineage_WITHDRAWN_INPUT       Lineage_Withdrawn = 2 // its input was invalidated, or cites a record that was
 	Lineage_WITHDRAWN_RESULT      Lineage_Withdrawn = 3 // its result was invalidated
 )
@@ -1408,6 +1408,7 @@ const (
 	FollowUp_KIND_CANCEL      FollowUp_Kind = 19 // cancel a child that a job has forgotten, with its descendants
 	FollowUp_KIND_START       FollowUp_Kind = 20 // park, cancel or rewind an item whose inputs do not let it start
 	FollowUp_KIND_HAND_UP     FollowUp_Kind = 21 // give the children of an item that was removed to its parent
+	FollowUp_KIND_UPGRADE     FollowUp_Kind = 22 // hold up what comes from the results that were withdrawn below feature level 7
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1435,6 +1436,7 @@ var (
 		19: "KIND_CANCEL",
 		20: "KIND_START",
 		21: "KIND_HAND_UP",
+		22: "KIND_UPGRADE",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1459,6 +1461,7 @@ var (
 		"KIND_CANCEL":      19,
 		"KIND_START":       20,
 		"KIND_HAND_UP":     21,
+		"KIND_UPGRADE":     22,
 	}
 )
 
@@ -11799,6 +11802,7 @@ type Mark struct {
 	Invalidation  *Invalidation          `protobuf:"bytes,2,opt,name=invalidation,proto3" json:"invalidation,omitempty"`      // of the record itself
 	RestsOn       []string               `protobuf:"bytes,3,rep,name=rests_on,json=restsOn,proto3" json:"rests_on,omitempty"` // invalidated records that it cites, directly or through others; at most 64
 	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`                     // there may be more; with rests_on empty, it is not known whether there are any
+	Outdated      bool                   `protobuf:"varint,5,opt,name=outdated,proto3" json:"outdated,omitempty"`             // it is the result of an item, and was made from something that was withdrawn
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11857,6 +11861,13 @@ func (x *Mark) GetRestsOn() []string {
 func (x *Mark) GetMore() bool {
 	if x != nil {
 		return x.More
+	}
+	return false
+}
+
+func (x *Mark) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
 	}
 	return false
 }
@@ -13041,8 +13052,9 @@ type PatternRun struct {
 	Begun         bool                   `protobuf:"varint,3,opt,name=begun,proto3" json:"begun,omitempty"`                       // it has such an item; until then, its steps belong to the run before it
 	Gone          uint64                 `protobuf:"varint,4,opt,name=gone,proto3" json:"gone,omitempty"`
 	PerhapsGone   uint64                 `protobuf:"varint,5,opt,name=perhaps_gone,json=perhapsGone,proto3" json:"perhaps_gone,omitempty"`
-	RemovedPos    uint64                 `protobuf:"varint,6,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // the next place in the order of posting when gone last rose (feature level 7)
-	Redoes        bool                   `protobuf:"varint,7,opt,name=redoes,proto3" json:"redoes,omitempty"`                           // an item of an earlier run was done again in it (feature level 7)
+	RemovedPos    uint64                 `protobuf:"varint,6,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"`   // the next place in the order of posting when gone last rose (feature level 7)
+	Redoes        bool                   `protobuf:"varint,7,opt,name=redoes,proto3" json:"redoes,omitempty"`                             // an item of an earlier run was done again in it (feature level 7)
+	EarlierFrom   string                 `protobuf:"bytes,8,opt,name=earlier_from,json=earlierFrom,proto3" json:"earlier_from,omitempty"` // no done item of an earlier run is left below this key (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13124,6 +13136,13 @@ func (x *PatternRun) GetRedoes() bool {
 		return x.Redoes
 	}
 	return false
+}
+
+func (x *PatternRun) GetEarlierFrom() string {
+	if x != nil {
+		return x.EarlierFrom
+	}
+	return ""
 }
 
 // Ancestry says what a version rests on where its cites cannot (feature level 5). For a result, that is the results
@@ -19466,12 +19485,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rdeleted_cause\x18\x04 \x01(\tR\fdeletedCause\x12$\n" +
 	"\x0efor_own_poster\x18\x05 \x01(\bR\fforOwnPoster\x12\x1b\n" +
 	"\tkept_work\x18\a \x01(\tR\bkeptWork\x12#\n" +
-	"\rdoubtful_wait\x18\b \x01(\tR\fdoubtfulWaitJ\x04\b\x06\x10\a\"\x8d\x01\n" +
+	"\rdoubtful_wait\x18\b \x01(\tR\fdoubtfulWaitJ\x04\b\x06\x10\a\"\xa9\x01\n" +
 	"\x04Mark\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
 	"\brests_on\x18\x03 \x03(\tR\arestsOn\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\x8e\x04\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\x12\x1a\n" +
+	"\boutdated\x18\x05 \x01(\bR\boutdated\"\x8e\x04\n" +
 	"\bPrevious\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
 	"\x04loop\x18\x02 \x01(\tR\x04loop\x12\x1e\n" +
@@ -19628,7 +19648,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x122\n" +
 	"\x04runs\x18\x02 \x03(\v2\x1e.raftboard.board.v1.PatternRunR\x04runs\x12\x10\n" +
 	"\x03rev\x18\x03 \x01(\x04R\x03rev\x12(\n" +
-	"\x10spares_after_rev\x18\x04 \x01(\x04R\x0esparesAfterRev\"\xca\x01\n" +
+	"\x10spares_after_rev\x18\x04 \x01(\x04R\x0esparesAfterRev\"\xed\x01\n" +
 	"\n" +
 	"PatternRun\x12\x19\n" +
 	"\bfrom_pos\x18\x01 \x01(\x04R\afromPos\x12\x1b\n" +
@@ -19638,7 +19658,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fperhaps_gone\x18\x05 \x01(\x04R\vperhapsGone\x12\x1f\n" +
 	"\vremoved_pos\x18\x06 \x01(\x04R\n" +
 	"removedPos\x12\x16\n" +
-	"\x06redoes\x18\a \x01(\bR\x06redoes\"~\n" +
+	"\x06redoes\x18\a \x01(\bR\x06redoes\x12!\n" +
+	"\fearlier_from\x18\b \x01(\tR\vearlierFrom\"~\n" +
 	"\bAncestry\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x12\n" +
 	"\x04refs\x18\x02 \x03(\tR\x04refs\x12\x1a\n" +
@@ -19860,7 +19881,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"unfinished\x18\a \x01(\x04R\n" +
 	"unfinished\x12\x1f\n" +
 	"\vremoved_pos\x18\b \x01(\x04R\n" +
-	"removedPos\"\xa0\b\n" +
+	"removedPos\"\xb2\b\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -19891,7 +19912,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"parent_sum\x18\x14 \x01(\x04R\tparentSum\x12\x1d\n" +
 	"\n" +
-	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\x8f\x03\n" +
+	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\xa1\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -19919,7 +19940,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vKIND_CANCEL\x10\x13\x12\x0e\n" +
 	"\n" +
 	"KIND_START\x10\x14\x12\x10\n" +
-	"\fKIND_HAND_UP\x10\x15\"\x9a\x01\n" +
+	"\fKIND_HAND_UP\x10\x15\x12\x10\n" +
+	"\fKIND_UPGRADE\x10\x16\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +

@@ -1,9 +1,11 @@
 package state
 
 import (
+	"cmp"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
 // WithdrawnItems calls each for the items that are outdated, invalidated or moot, in the order of their keys, starting at from.
@@ -22,4 +24,27 @@ func (b *Board) WithdrawnItems(from string, each func(key string, l *boardpb.Lea
 		l := b.Lease(key)
 		return l == nil || each(key, l)
 	})
+}
+
+// HasMarks tells whether ValueMark may have something to say of any record.
+func (b *Board) HasMarks() bool { return b.Invalidations() > 0 || b.hasWithdrawnItems() }
+
+func (b *Board) hasWithdrawnItems() bool {
+	pairs := treesOf(b).outdated
+	return pairs != nil && pairs.Len() > 0 && b.AtLevel(Level7)
+}
+
+// ValueMark is Mark for a reader who gets a value without its item. It also says whether the value is an outdated result.
+func (b *Board) ValueMark(e *boardpb.Entry) *boardpb.Mark {
+	m := b.Mark(e)
+	if e == nil || !b.hasWithdrawnItems() {
+		return m
+	}
+	l := b.Lease(cmp.Or(e.GetForClaim().GetKey(), e.Key))
+	standing := lineage.StandingOf(l)
+	if isOutdated := standing == lineage.Outdated || standing == lineage.Moot; isOutdated && isResultOf(l, EntryRef(e)) {
+		m = cmp.Or(m, &boardpb.Mark{Ref: EntryRef(e)})
+		m.Outdated = true
+	}
+	return m
 }

@@ -38,13 +38,16 @@ func (b *Board) Mark(e *boardpb.Entry) *boardpb.Mark {
 
 // MarkUnknown tells whether a Mark says only that its record may rest on an invalidated one.
 func MarkUnknown(m *boardpb.Mark) bool {
-	return m.GetMore() && len(m.RestsOn) == 0 && m.Invalidation == nil
+	return m.GetMore() && len(m.RestsOn) == 0 && m.Invalidation == nil && !m.Outdated
 }
 
-// RestsText says what a record rests on and names at most limit refs. It is "" if there is nothing to say.
+// RestsText says what a record rests on, or else that it is outdated, and names at most limit refs. It is "" if there is nothing to say.
 func RestsText(m *boardpb.Mark, limit int) string {
 	refs := m.GetRestsOn()
 	if len(refs) == 0 {
+		if m.GetOutdated() {
+			return "outdated"
+		}
 		if m.GetMore() {
 			return "validity of its sources not known"
 		}

@@ -32,7 +32,7 @@ func join(x, y rendered) rendered { return rendered{x.text + y.text, x.chars + y
 
 // lead says when, what and who, and whether it rests on something that was invalidated, before
 // any character that an agent chose (SPEC VW-8, F-31).
-func (it *item) lead() string { return leadOf(it.entry) + rests(it.board.Mark(it.entry)) }
+func (it *item) lead() string { return leadOf(it.entry) + rests(it.board.ValueMark(it.entry)) }
 
 // leadOf says when an entry was written, which one it is, and by whom.
 func leadOf(e *boardpb.Entry) string {

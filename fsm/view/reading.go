@@ -127,13 +127,13 @@ func Listing(b *state.Board, items []Listed, next, nonce string) (string, *board
 
 // wrong names the entries that were invalidated, or rest on such ones. They are among count items.
 func wrong(b *state.Board, count int, entries ...*boardpb.Entry) string {
-	if b.Invalidations() == 0 {
+	if !b.HasMarks() {
 		return ""
 	}
 	var named []string
 	more, unknown := 0, 0
 	for _, e := range entries {
-		m := b.Mark(e)
+		m := b.ValueMark(e)
 		text := ""
 		switch {
 		case m == nil:
@@ -146,7 +146,7 @@ func wrong(b *state.Board, count int, entries ...*boardpb.Entry) string {
 		case m.Invalidation != nil:
 			text = fmt.Sprintf(" [%s@%d was invalidated by %s]", e.Key, e.Version, m.Invalidation.Author)
 		default:
-			text = strings.Replace(rests(m), "[rests", fmt.Sprintf("[%s@%d rests", e.Key, e.Version), 1)
+			text = strings.Replace(rests(m), "[", fmt.Sprintf("[%s@%d ", e.Key, e.Version), 1)
 		}
 		if len(named) == marksNamed {
 			more++

@@ -6142,6 +6142,7 @@ type ListItem struct {
 	RestsOnInvalidated bool                   `protobuf:"varint,10,opt,name=rests_on_invalidated,json=restsOnInvalidated,proto3" json:"rests_on_invalidated,omitempty"`
 	Summary            string                 `protobuf:"bytes,11,opt,name=summary,proto3" json:"summary,omitempty"`
 	RestsOnUnknown     bool                   `protobuf:"varint,12,opt,name=rests_on_unknown,json=restsOnUnknown,proto3" json:"rests_on_unknown,omitempty"` // its citations cannot be followed to their end, and may lead to an invalidated record
+	Outdated           bool                   `protobuf:"varint,13,opt,name=outdated,proto3" json:"outdated,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -6256,6 +6257,13 @@ func (x *ListItem) GetSummary() string {
 func (x *ListItem) GetRestsOnUnknown() bool {
 	if x != nil {
 		return x.RestsOnUnknown
+	}
+	return false
+}
+
+func (x *ListItem) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
 	}
 	return false
 }
@@ -14246,7 +14254,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aentries\x18\x01 \x03(\v2\x19.raftboard.board.v1.EntryR\aentries\x12\x19\n" +
 	"\bhas_more\x18\x02 \x01(\bR\ahasMore\x12%\n" +
 	"\x0eoldest_version\x18\x03 \x01(\x04R\roldestVersion\x12.\n" +
-	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\"\xd0\x02\n" +
+	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\"\xec\x02\n" +
 	"\bListItem\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x16\n" +
@@ -14260,7 +14268,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x14rests_on_invalidated\x18\n" +
 	" \x01(\bR\x12restsOnInvalidated\x12\x18\n" +
 	"\asummary\x18\v \x01(\tR\asummary\x12(\n" +
-	"\x10rests_on_unknown\x18\f \x01(\bR\x0erestsOnUnknown\"b\n" +
+	"\x10rests_on_unknown\x18\f \x01(\bR\x0erestsOnUnknown\x12\x1a\n" +
+	"\boutdated\x18\r \x01(\bR\boutdated\"b\n" +
 	"\n" +
 	"ListAnswer\x12,\n" +
 	"\x05items\x18\x01 \x03(\v2\x16.raftboard.v1.ListItemR\x05items\x12\x12\n" +

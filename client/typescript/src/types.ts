@@ -95,8 +95,8 @@ export interface LockOptions {
 
 export interface Written extends Required<Pick<http.Result, "key" | "version" | "rev">> {}
 
-/** These members say that a record, or something that it cites, was found to be wrong. */
-export interface Marks extends Pick<http.Mark, "rests_on_invalidated" | "rests_on_more" | "rests_on_unknown"> {
+/** These members say that a record, or something that it cites, was found to be wrong, or that it is an outdated result. */
+export interface Marks extends Pick<http.Mark, "rests_on_invalidated" | "rests_on_more" | "rests_on_unknown" | "outdated"> {
   invalidated?: Pick<http.Invalidation, "by" | "reason" | "time">;
 }
 

@@ -51,6 +51,7 @@ func ListItem(it *wirepb.ListItem) Object {
 	o.AddSet("invalidated", it.GetInvalidated())
 	o.AddSet("rests_on_invalidated", it.GetRestsOnInvalidated())
 	o.AddSet("rests_on_unknown", it.GetRestsOnUnknown())
+	o.AddSet("outdated", it.GetOutdated())
 	return o
 }
 

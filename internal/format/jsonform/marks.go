@@ -8,7 +8,7 @@ import (
 	"raftboard/internal/format/marktext"
 )
 
-// AddMark adds a record's mark, which warns that the record was invalidated or rests on one that was.
+// AddMark adds a record's mark, which warns that the record was invalidated, rests on one that was, or is outdated.
 func AddMark(o *Object, m *boardpb.Mark) {
 	if m.GetInvalidation() != nil {
 		o.Add("invalidated", invalidationObject(m.GetInvalidation()))
@@ -18,6 +18,7 @@ func AddMark(o *Object, m *boardpb.Mark) {
 	}
 	o.AddSet("rests_on_more", m.GetMore())
 	o.AddSet("rests_on_unknown", MarkWord(m) == SourcesUnknown)
+	o.AddSet("outdated", m.GetOutdated())
 }
 
 // MarkedEntry is a version with its value and its mark.
@@ -77,6 +78,8 @@ func MarkWord(m *boardpb.Mark) string {
 		return "invalidated"
 	case len(m.GetRestsOn()) > 0:
 		return "rests on invalidated"
+	case m.GetOutdated():
+		return marktext.WordOutdated
 	case m.GetMore():
 		return SourcesUnknown
 	}

@@ -18,6 +18,8 @@ func Sentence(m *boardpb.Mark) string {
 		return ""
 	case m.Invalidation != nil:
 		return ref + " was invalidated by " + m.Invalidation.Author
+	case len(m.RestsOn) == 0 && m.Outdated:
+		return ref + " is outdated: it was made from a result or record that no longer stands"
 	case len(m.RestsOn) == 0:
 		return ref + " has sources whose validity is not known"
 	}

@@ -39,7 +39,7 @@ func keyRoutes() group {
 	}, shapes: shapes{
 		"KeyVersion": "...Entry ...Mark",
 		"KeyRow": `key version:int rev:int author time:time t_ms:int bytes:int count?:int summary? invalidated?:bool
-			rests_on_invalidated?:bool rests_on_unknown?:bool`,
+			rests_on_invalidated?:bool rests_on_unknown?:bool outdated?:bool`,
 		"TxnResult": "...Result lease?",
 	}}
 }

@@ -186,7 +186,7 @@ func (r *route) responses(named shapes) object {
 	// A route with no shape for its answer sends a file instead of JSON.
 	sendsFile := r.answer == ""
 	if sendsFile || r.id == "getKey" {
-		headers[headerMark] = object{"schema": typeSchema("string"), "description": "Set if the version is invalidated, or may rest on one that is."}
+		headers[headerMark] = object{"schema": typeSchema("string"), "description": "Set if the version is outdated or invalidated, or may rest on one that is invalidated."}
 	}
 	if sendsFile {
 		headers["ETag"] = object{"schema": typeSchema("string"), "description": "The SHA-256 of the whole file, in quotes."}

@@ -29,7 +29,7 @@ func recordShapes() shapes {
 		"Entry": `key version:int rev:int deleted?:bool value?:any bytes:int author acting_for? loop? time:time t_ms:int source?
 			summary? cites?:[string] generation?:int execution? late?:bool for_claim?:LeaseRef attachments?:[Attachment]`,
 		"Attachment":   "name size:int sha256 executable?:bool",
-		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool",
+		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool outdated?:bool",
 		"MarkedRef":    "ref ...Mark",
 		"InputNotes":   "input_warnings?:[string] input_marks?:[MarkedRef] more_input_marks?:int input_gaps?:InputGaps deleted_cause?",
 		"InputGaps":    "gone?:int perhaps_gone?:int parked?:int invalidated?:int feeders?:int outdated_by? doubtful_source?",

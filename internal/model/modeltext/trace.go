@@ -30,6 +30,8 @@ func Mark(m *boardpb.Mark) string {
 			refs = append(refs, "…")
 		}
 		return " [rests on invalidated " + strings.Join(refs, ", ") + "]"
+	case m.GetOutdated():
+		return " [outdated]"
 	case m.GetMore():
 		return " [validity of its sources not known]"
 	}

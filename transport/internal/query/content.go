@@ -27,9 +27,9 @@ func list(b *state.Board, q *wirepb.ListQuery, answer *wirepb.ReadResponse) *boa
 		shown[i] = view.Listed{Entry: e, Count: item.Count, Bytes: item.Bytes}
 		out.Items[i] = &wirepb.ListItem{Key: e.Key, Version: e.Version, Author: e.Author, TMs: e.TMs, WallMs: e.WallMs,
 			Bytes: item.Bytes, Rev: e.Rev, Count: item.Count, Summary: e.Summary}
-		if m := b.Mark(e); m != nil {
+		if m := b.ValueMark(e); m != nil {
 			out.Items[i].Invalidated, out.Items[i].RestsOnInvalidated = m.Invalidation != nil, len(m.RestsOn) > 0
-			out.Items[i].RestsOnUnknown = state.MarkUnknown(m)
+			out.Items[i].RestsOnUnknown, out.Items[i].Outdated = state.MarkUnknown(m), m.Outdated
 		}
 	}
 	if q.Text {

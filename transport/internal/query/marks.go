@@ -15,7 +15,7 @@ import (
 )
 
 // A mark is a warning that travels with a value: the record was invalidated, or it cites one that was, directly or through
-// others. This file adds marks to answers, and gathers what else the holder of an item must know about its input.
+// others, or it is an outdated result. This file adds marks to answers, and gathers what else the holder of an item must know about its input.
 
 const (
 	restsOnNamed    = 4 // the invalidated sources that one mark lists; few, so that a full page of marks fits into an answer
@@ -24,8 +24,12 @@ const (
 )
 
 // MarkOf is the mark that travels with a value, or nil. The entry may be nil.
-func MarkOf(b *state.Board, e *boardpb.Entry) *boardpb.Mark {
-	m := b.Mark(e)
+func MarkOf(b *state.Board, e *boardpb.Entry) *boardpb.Mark { return shownMark(b, e, b.ValueMark(e)) }
+
+// markInItem is MarkOf for an answer that says in another way whether an item is outdated.
+func markInItem(b *state.Board, e *boardpb.Entry) *boardpb.Mark { return shownMark(b, e, b.Mark(e)) }
+
+func shownMark(b *state.Board, e *boardpb.Entry, m *boardpb.Mark) *boardpb.Mark {
 	if len(m.GetRestsOn()) > restsOnNamed {
 		m.RestsOn, m.More = m.RestsOn[:restsOnNamed], true
 	}
@@ -38,7 +42,7 @@ func MarkOf(b *state.Board, e *boardpb.Entry) *boardpb.Mark {
 
 // markOfRef is MarkOf for a record that is not loaded yet.
 func markOfRef(b *state.Board, ref string) *boardpb.Mark {
-	if b.Invalidations() == 0 || ref == "" {
+	if !b.HasMarks() || ref == "" {
 		return nil
 	}
 	return MarkOf(b, b.HeaderByRef(ref))
@@ -119,7 +123,7 @@ func eachInputMark(b *state.Board, l *boardpb.Lease, each func(*boardpb.Mark)) {
 		return
 	}
 	visit := func(ref string) {
-		if m := markOfRef(b, ref); m != nil {
+		if m := markInItem(b, b.HeaderByRef(ref)); m != nil {
 			each(m)
 		}
 	}

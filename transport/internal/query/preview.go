@@ -39,7 +39,7 @@ func valuePreview(b *state.Board, e *boardpb.Entry, gone bool) *wirepb.Preview {
 		return nil
 	}
 	out := preview(insight.ValuePreview(e.Value))
-	out.Ref, out.Mark = refOf(e), MarkOf(b, e)
+	out.Ref, out.Mark = refOf(e), markInItem(b, e)
 	return out
 }
 

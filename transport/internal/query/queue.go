@@ -116,7 +116,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
 			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation, Landing: presentLanding(b, l),
 			Attachments: item.Result.GetAttachments(), InputAttachments: item.Input.GetAttachments(), Gaps: lineage.Gaps(l),
-			InputMark: MarkOf(b, item.Input), ResultMark: MarkOf(b, item.Result), Sums: attemptreads.SumsOf(b, l.Key),
+			InputMark: markInItem(b, item.Input), ResultMark: markInItem(b, item.Result), Sums: attemptreads.SumsOf(b, l.Key),
 		}
 		if len(row.InputAttachments) > 0 {
 			row.InputRef = versionRef(l.Key, item.Input.Version)

@@ -234,7 +234,7 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 // get answers with the value of a key. If the key has none, get returns a refusal, but still fills in the key's lease and mode.
 func get(b *state.Board, q *wirepb.GetQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	entry, count, lease, mode, refused := board.Get(b, q.Key)
-	answer.Answer = &wirepb.ReadResponse_Get{Get: &wirepb.GetAnswer{Entry: entry, Count: count, Lease: shownLease(b, lease), Mode: mode, Mark: b.Mark(entry)}}
+	answer.Answer = &wirepb.ReadResponse_Get{Get: &wirepb.GetAnswer{Entry: entry, Count: count, Lease: shownLease(b, lease), Mode: mode, Mark: b.ValueMark(entry)}}
 	// A held item gets the notes on its input, unless the read is of an earlier rev (Past) or of a single execution (Within).
 	if lease.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && !b.Past() && b.Within() == "" {
 		answer.GetGet().InputNotes = InputNotes(b, lease)
@@ -310,7 +310,7 @@ func trace(b *state.Board, q *wirepb.TraceQuery, answer *wirepb.ReadResponse) *b
 	if refused != nil {
 		return refused
 	}
-	out := &wirepb.TraceAnswer{Entry: entry, Mark: b.Mark(entry), Next: next, Truncated: truncated}
+	out := &wirepb.TraceAnswer{Entry: entry, Mark: b.ValueMark(entry), Next: next, Truncated: truncated}
 	for _, row := range rows {
 		out.Rows = append(out.Rows, &wirepb.TraceRow{Ref: row.Ref, CitesIt: row.CitesIt, Distance: row.Distance,
 			Entry: row.Entry, Invalidation: row.Invalidation})

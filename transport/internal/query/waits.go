@@ -240,7 +240,7 @@ func (p *waitsPage) addValues(row *wirepb.AwaitedRow, inputRef string) {
 	case !b.Scope().Reaches(result.Key):
 		row.Unreadable = "its result is under " + result.Key + ", which this token does not cover"
 	default:
-		row.Result, row.Attachments, row.ResultMark = result.Value, result.Attachments, MarkOf(b, result)
+		row.Result, row.Attachments, row.ResultMark = result.Value, result.Attachments, markInItem(b, result)
 	}
 	if p.query.WithoutValues {
 		row.Input, row.Result = nil, nil

@@ -102,7 +102,7 @@ func (w *watch) page(b *state.Board) (page []*encodedEvent, next uint64, compact
 			key = b.Key(e.Key)
 		}
 		var mark *boardpb.Mark
-		if b.Invalidations() > 0 && key.Retains(e.Version) {
+		if b.HasMarks() && key.Retains(e.Version) {
 			mark = query.MarkOf(b, key.Version(e.Version))
 		}
 		m := w.hub.eventCache.of(e, key, w.values, mark)

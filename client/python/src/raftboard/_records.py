@@ -143,6 +143,7 @@ class Mark(Record):
     rests_on_invalidated: list[str] = field(default_factory=list, hash=False)
     rests_on_more: bool = False
     rests_on_unknown: bool = False
+    outdated: bool = False
 
     @classmethod
     def parse(cls, members: Object) -> Self:
@@ -151,7 +152,7 @@ class Mark(Record):
 
 def mark_in(members: Object) -> Mark | None:
     """Return what is wrong with the value in a JSON object, or None. The object must have a `key` and a `version`."""
-    if members.keys().isdisjoint(("invalidated", "rests_on_invalidated", "rests_on_unknown")):
+    if members.keys().isdisjoint(("invalidated", "rests_on_invalidated", "rests_on_unknown", "outdated")):
         return None
     return Mark.parse(members | {"ref": f"{members['key']}@{members['version']}"})
 
@@ -183,6 +184,7 @@ class Entry(Record):
     `invalidated` is set if it was marked as wrong. `rests_on_invalidated` names such records that it
     cites, directly or through others, and `rests_on_more` says that this list is incomplete.
     `rests_on_unknown` says that a record in between is gone, so that the board cannot tell.
+    `outdated` says that it is the result of an item, and was made from something that no longer stands.
     """
 
     key: str
@@ -199,6 +201,7 @@ class Entry(Record):
     rests_on_invalidated: list[str] = field(default_factory=list, hash=False)
     rests_on_more: bool = False
     rests_on_unknown: bool = False
+    outdated: bool = False
 
     @classmethod
     def parse(cls, members: Object) -> Self:

@@ -18,7 +18,7 @@ class Hit(Record):
     """A record that matches. Pass its `ref` in `cites`. `kind` is "entry", "input", "result", "message" or "file".
 
     `snippet` is its best passage, and `truncated` says that there is more. Scores compare only within one search.
-    `superseded` says that something later has replaced it. `invalidated` and the `rests_on` fields are as in Entry.
+    `superseded` says that something later has replaced it. The fields after it are as in Entry.
     """
 
     ref: str
@@ -36,6 +36,7 @@ class Hit(Record):
     rests_on_invalidated: list[str] = field(default_factory=list, hash=False)
     rests_on_more: bool = False
     rests_on_unknown: bool = False
+    outdated: bool = False
 
     @classmethod
     def parse(cls, members: Object) -> Self:

@@ -153,6 +153,8 @@ func summaryOf(it *wirepb.ListItem) string {
 		return strings.TrimSpace("[" + jsonform.SourcesUnknown + "] " + it.GetSummary())
 	case it.GetRestsOnInvalidated():
 		return strings.TrimSpace("[rests on invalidated] " + it.GetSummary())
+	case it.GetOutdated():
+		return strings.TrimSpace("[outdated] " + it.GetSummary())
 	}
 	return it.GetSummary()
 }

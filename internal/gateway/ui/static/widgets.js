@@ -120,10 +120,11 @@ function CopyButton({ label, text, look }) {
  */
 export const copyButton = (label, text, look) => navigator.clipboard && h(CopyButton, { label, text, look });
 
-/** A record's mark says whether the record, or one that it was made from, is invalidated. @param {Mark} mark */
-export function markBadge({ invalidated, rests_on_invalidated, rests_on_unknown }) {
+/** A record's mark says whether the record, or one that it was made from, no longer stands. @param {Mark} mark */
+export function markBadge({ invalidated, rests_on_invalidated, rests_on_unknown, outdated }) {
   if (invalidated) return badge("invalidated");
-  return rests_on_invalidated ? badge("rests_on_invalidated") : rests_on_unknown && badge("sources_unknown");
+  if (rests_on_invalidated) return badge("rests_on_invalidated");
+  return outdated ? badge("outdated") : rests_on_unknown && badge("sources_unknown");
 }
 
 /** @param {Mark} mark */
