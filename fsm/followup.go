@@ -77,8 +77,8 @@ func (m *machine) settle(name string, units int) {
 				steer.CarryOn(x)
 			case x.OnlyTriggersLeft():
 				trigger.Advance(x)
-			case x.ForgottenChild() != "":
-				steer.CancelForgotten(x, x.ForgottenChild())
+			case x.ForgottenTree() != nil:
+				steer.CancelForgotten(x, x.ForgottenTree())
 			default:
 				x.AdvanceFollowUps()
 			}

@@ -96,7 +96,7 @@ func TestAResultOfARandomRunIsGoodOnlyWhileItsInputsAre(t *testing.T) {
 	t.Parallel()
 	seen, _ := walkRuns(t, walkSeeds(t, *runWalks), MaxLevel)
 	for _, what := range []string{"outdated sum", "outdated report", "outdated parent", "outdated job", "moot", "held up", "lacks input",
-		"accepted", "forgot steps", "resumed", "fork", "removed"} {
+		"accepted", "forgot steps", "forgotten child", "resumed", "fork", "removed"} {
 		if seen[what] == 0 {
 			t.Errorf("no walk met the case %q", what)
 		}
@@ -252,6 +252,10 @@ func (w *runWalk) checkResults(b *state.Board, rev uint64) {
 		switch stage := strings.Split(l.Key, "/")[1]; {
 		case standing == lineage.Good:
 			w.want(!v.isBad(rev, true), goodOnlyFromGood, "%v is good at rev %d", l, rev)
+		case standing == lineage.Moot && stage == "child":
+			run, _, _ := strings.Cut(strings.TrimPrefix(l.Key, "claims/child/"), "-")
+			w.want(b.Awaited("claims/parent/"+run, "", l.Key) == nil, outdatedForCause, "%v is moot at rev %d, and its job still has it", l, rev)
+			w.seen["forgotten child"]++
 		case standing != lineage.NoResult:
 			w.want(v.isBad(rev, false), outdatedForCause, "%v is not good at rev %d", l, rev)
 			w.seen["outdated "+stage]++
@@ -469,6 +473,7 @@ func (w *runWalk) accept(l *boardpb.Lease) {
 		w.seen["accepted"]++
 		if v := w.current[l.Key]; v != nil {
 			v.accept(got.Rev)
+			w.forgiveOutdated(v, got.Rev)
 			w.accepted[l.Key] = w.accepted[l.Key] || l.Lineage.CauseItem != "" || l.Lineage.Withdrawn != 0
 		} else {
 			w.accepted[l.Key] = true
@@ -488,6 +493,18 @@ func (w *runWalk) accept(l *boardpb.Lease) {
 			return true
 		})
 	}, "op edit_items {items {pattern: %q} accept: true}", l.Key)
+}
+
+// forgiveOutdated forgives the uses of results that the board calls outdated. That includes an accepted result whose source was sent
+// back once more, although it has read nothing new.
+func (w *runWalk) forgiveOutdated(v *madeValue, rev uint64) {
+	for key, result := range w.current {
+		for _, u := range v.from {
+			if u.of == result && lineage.IsOutdated(w.board().Lease(key)) {
+				u.acceptedRev = cmp.Or(u.acceptedRev, rev)
+			}
+		}
+	}
 }
 
 // fork checks a fork of an earlier rev against what was withdrawn by then.
@@ -525,7 +542,10 @@ func (w *runWalk) finish() {
 		w.send(true, nil, `op retry_items {items {pattern: "claims/**" statuses: [ITEM_STATUS_PARKED, ITEM_STATUS_CANCELLED]}}`)
 		w.drain()
 		for _, l := range itemsOn(w.board(), "claims/") {
-			if round > 2 || l.Lineage.GetLacksInput() {
+			if lineage.StandingOf(l) == lineage.Invalidated { // it holds up the items that triggers have posted for it
+				w.send(true, func(*boardpb.Result) { delete(w.paid, l.Key) }, sendBack, l.Key)
+				w.drain()
+			} else if round > 2 || l.Lineage.GetLacksInput() {
 				w.accept(w.board().Lease(l.Key))
 				w.drain()
 			}

@@ -178,7 +178,21 @@ func (o *lineageOracle) outdate(f *fact) {
 
 // isOfRun tells that no step which was done before this one was posted has seen a result.
 func (o *lineageOracle) isOfRun(step *tracedItem, f *fact) bool {
-	return !slices.ContainsFunc(o.stepsDone[step.lease.After[0]], func(earlier *fact) bool { return earlier.doneAt < step.postedAt && f.doneAt < earlier.begunAt })
+	return o.isNewAt(step.postedAt, step, f)
+}
+
+func (o *lineageOracle) isNewAt(clock int, step *tracedItem, f *fact) bool {
+	return !slices.ContainsFunc(o.stepsDone[step.lease.After[0]], func(earlier *fact) bool { return earlier.doneAt < clock && f.doneAt < earlier.begunAt })
+}
+
+// lacks tells whether a step must be told of a removed result. From level 7 on, a step that is retried begins a new run, and one that
+// gets any result of an earlier run lacks all of them.
+func (o *lineageOracle) lacks(step *tracedItem, f *fact) bool {
+	if !o.board().AtLevel(state.Level7) {
+		return o.isOfRun(step, f)
+	}
+	isOld := func(input *fact) bool { return !o.isNewAt(step.seenAt, step, input) }
+	return !isOld(f) || slices.ContainsFunc(o.inputsOf(step), func(input *fact) bool { return isOld(input) && input.item.lease.Lineage.GetAcceptedRev() == 0 })
 }
 
 // mayBeMoot tells whether a trigger has posted an item for a record that was withdrawn, so that it may be nobody's input.
@@ -227,7 +241,7 @@ func (o *lineageOracle) checkGrant(got *boardpb.Result) {
 	var ofRun, ever uint64
 	for _, f := range o.removed {
 		if inStage(stage, f.item.key) {
-			if ever++; o.isOfRun(it, f) && !o.mayBeMoot(f.item) {
+			if ever++; o.lacks(it, f) && !o.mayBeMoot(f.item) {
 				ofRun++
 			}
 		}

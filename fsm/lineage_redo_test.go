@@ -84,6 +84,23 @@ func TestAParentThatSendsADraftBackAfterItsReviewGoesOn(t *testing.T) {
 	}
 }
 
+func TestAParentGoesOnIfItsReviewerGotTheDraftThroughAWait(t *testing.T) {
+	for _, withdraw := range []string{fmt.Sprintf(sendBack, "claims/draft"), "invalidate claims/draft"} {
+		r := withParent(t, "")
+		r.postChild("claims/draft", "")
+		r.postChild("claims/c1", "")
+		r.finishItem("claims/draft")
+		reviewer := fmt.Sprintf(`key: "claims/c1" generation: %d`, r.must("claim claims/c1").Generation)
+		r.must(`op wait_for {%s name: "draft" items: "claims/draft"}`, reviewer)
+		r.must(`op complete {%s result: "7"}`, reviewer)
+		r.wantWait(allParts, "c1:done7")
+		r.must("%s", withdraw)
+		r.wantStanding("claims/c1", lineage.Outdated)
+		r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+		r.wantStanding("claims/p", lineage.Good)
+	}
+}
+
 func TestAParkedReviewOfAResultThatWasSentBackIsNoGap(t *testing.T) {
 	r := gradedPipeline(t)
 	r.must("enqueue claims/ask/a 1")

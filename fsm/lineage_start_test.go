@@ -60,13 +60,35 @@ func TestRetentionSparesWhatASumAwaits(t *testing.T) {
 
 func TestAFinalItemThatIsRetriedEachNightIsNotParkedForEarlierNights(t *testing.T) {
 	r := beforeSum(t, 0, `after: "claims/part/*"`)
+	r.finishItem("claims/sum")
 	for night := range 3 {
-		r.finishItem("claims/sum")
 		r.outside("purge claims/part/* done")
 		r.finishAll(r.postMany(2, &boardpb.Item{Key: fmt.Sprint("claims/part/", night, "-%d")}))
 		r.outside(`op retry_items {items {pattern: "claims/sum" statuses: ITEM_STATUS_DONE}}`)
 		r.wantStatus("claims/sum", "ready")
+		r.runStep("claims/sum", 2, 0)
 	}
+}
+
+func TestASumOfWhatIsLeftOfAnEarlierNightIsIncomplete(t *testing.T) {
+	for _, again := range []string{`op enqueue {items {key: "claims/second" value: "1" after: "claims/part/*"}}`, fmt.Sprintf(sendBack, "claims/sum")} {
+		r := beforeSum(t, 0, `after: "claims/part/*"`)
+		r.finishItem("claims/sum")
+		r.outside("purge claims/part/0 done")
+		r.finishAll(r.postMany(1, &boardpb.Item{Key: "claims/part/new-%d"}))
+		r.outside("%s", again)
+		r.runStep(r.must("claim_next claims/s*").Key, 3, 1)
+	}
+}
+
+func TestRetentionSparesWhatIsLeftOfAnEarlierNightWhileASumReadsIt(t *testing.T) {
+	r := beforeSum(t, 5, `after: "claims/part/*"`)
+	r.finishItem("claims/sum")
+	r.postStep("claims/second", "claims/part/*")
+	r.finishAll(r.postMany(1, &boardpb.Item{Key: "claims/part/new-%d"}))
+	r.must("claim claims/second")
+	r.finishAll(r.postMany(5, &boardpb.Item{Key: "claims/other/%d"}))
+	r.runStep("claims/second", 4, 0)
 }
 
 func TestASumIsNotRedoneFromTheRestOfItsParts(t *testing.T) {

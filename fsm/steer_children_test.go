@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/fsm/steer"
 )
 
 // postsChildren lets the job of an item post children. It claims the item if necessary, and leaves it held.
@@ -202,21 +202,16 @@ func TestACursorFromAnotherTreeShowsAndCancelsNothingThere(t *testing.T) {
 
 func TestTheBoardCancelsAForgottenChildWithItsDescendants(t *testing.T) {
 	r := withParent(t, "")
-	r.postsChildren("claims/p", "claims/c1", "claims/c2")
+	r.postsChildren("claims/p", "claims/c2")
+	r.storeStep("plan")
+	r.postsChildren("claims/p", "claims/c1")
 	r.postsChildren("claims/c1", keysLike("claims/leaf-%d", 3*state.SteerPerStep)...)
 	r.must("claim claims/leaf-7")
-	s, commits := machineOf(r.fsm).state, 0
-	for finished := false; !finished; commits++ {
-		x := s.BeginTxn("default", nil)
-		steer.CancelForgotten(x, "claims/c1")
-		finished = x.CancelCursor("claims/c1") == ""
-		commitServed(x)
-	}
-	r.must("enqueue claims/later 1")
-	r.settle()
+	r.must("op release {%s}", r.leaseOfParent())
+	r.outside(`op retry_items {items {pattern: "claims/p"} from_step: "plan"}`)
 	reason := r.board().Lease("claims/leaf-7").Reason
-	if got := r.board().Counts()[0].Cancelled; got != 1+3*state.SteerPerStep || commits != 4 || reason != "cancelled by the board: its parent went back to an earlier step" {
-		t.Fatalf("%d commits cancelled %d items: %q", commits, got, reason)
+	if got := r.board().Counts()[0].Cancelled; got != 1+3*state.SteerPerStep || !strings.Contains(reason, "its parent went back to an earlier step") {
+		t.Fatalf("%d items are cancelled: %q", got, reason)
 	}
 }
 

@@ -204,6 +204,24 @@ func TestAResultFromPartialResultsIsIncomplete(t *testing.T) {
 	}
 }
 
+func TestMendingAChildTakesNoStepFromItsRunningParent(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.must(`op fail {key: "claims/c1" generation: %d park: true}`, r.must("claim claims/c1").Generation)
+	r.wantWait(allParts+" partial: true", "c1:parked")
+	r.storeStep("later")
+	r.must("op fail {%s park: true}", r.leaseOfParent())
+	r.outside(`op retry_items {items {pattern: "claims/p"}}`)
+	r.must("claim claims/p")
+	r.outside(`op retry_items {items {pattern: "claims/c1"}}`)
+	r.finishItem("claims/c1")
+	r.wantSteps("later")
+	r.must(`op complete {%s result: "0"}`, r.leaseOfParent())
+	if !lineage.HasDoubtfulResult(r.board().Lease("claims/p")) {
+		t.Error(r.board().Lease("claims/p"))
+	}
+}
+
 func TestAWrongSignalIsCorrectedAndNeverRuns(t *testing.T) {
 	const signal = `op enqueue {items {key: "claims/c1" value: "%d" signal: true}}`
 	r := withParent(t, "")

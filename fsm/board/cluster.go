@@ -56,8 +56,17 @@ func raiseLevel(s *state.State, _ *boardpb.Command, o *boardpb.Level) *boardpb.R
 	if o.Level >= state.Level3 && !s.AtLevel(state.Level3) {
 		s.SetCluster(func(rec *boardpb.ClusterRecord) { rec.MemoryFloorBytes = upgradeFloor(s) })
 	}
+	upgrades := upgradesBoards(s, o)
 	s.SetCluster(func(rec *boardpb.ClusterRecord) { rec.Level = max(rec.Level, o.Level) })
+	if upgrades {
+		s.UpgradeBoards()
+	}
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
+}
+
+// upgradesBoards tells whether a rise, which may be nil, changes the boards too.
+func upgradesBoards(s *state.State, o *boardpb.Level) bool {
+	return o.GetLevel() >= state.Level7 && !s.AtLevel(state.Level7)
 }
 
 func setCluster(s *state.State, _ *boardpb.Command, o *boardpb.ClusterSet) *boardpb.Result {

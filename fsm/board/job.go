@@ -93,7 +93,8 @@ func DisturbsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 	needsParts := c.GetRestorePart() != nil || c.GetBoardRestore() != nil
 	sameBoard := slices.ContainsFunc(managedBoards(c), func(name string) bool { return name != "" && slices.Contains(managedBoards(job), name) })
 	sharesParts := needsParts && job.GetBoardRestore() != nil
-	if sameBoard || sharesParts || s.Paused(cmp.Or(c.Board, c.GetForgetLanes().GetBoard())) {
+	mayChangePaused := s.Paused(cmp.Or(c.Board, c.GetForgetLanes().GetBoard())) || upgradesBoards(s, c.GetLevel())
+	if sameBoard || sharesParts || mayChangePaused {
 		return behindJob(job)
 	}
 	return nil

@@ -124,6 +124,7 @@ func buildRestored(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) 
 	x := s.BeginTxn(o.Name, c)
 	endAll(x)
 	x.RecheckFeeders() // a backup for an older client names none
+	x.UpgradeBoard()
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_BOARD_RESTORE, Surface: boardpb.Surface_SURFACE_BOARD,
 		Reason: fmt.Sprintf("as it was at rev %d", o.Rev)})
 	incarnation := x.Incarnation()

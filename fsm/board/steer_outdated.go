@@ -22,7 +22,7 @@ func explainOutdated(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("%s has nothing to accept: it is neither outdated nor kept from running by its input, and an invalidated result can only be redone", r.Key),
 			"see how it stands: {why $key}"
 	case FieldNotOutdated:
-		return r.Key + " is not outdated, or was posted by a trigger that will post another item instead", "see how it stands: {why $key}"
+		return r.Key + " is not outdated, or is an item that a trigger or a job replaces with another", "see how it stands: {why $key}"
 	case FieldNoSuchStep:
 		return fmt.Sprintf("the job of %s has no stored step and no answered wait of this name", r.Key),
 			"look up the name in its steps and waits, or start it afresh: {retry-afresh $key}"

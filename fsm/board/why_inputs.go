@@ -79,6 +79,9 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) []WhyRow {
 	case standing == lineage.Moot:
 	case standing == lineage.Invalidated, !b.AtLevel(state.Level7):
 		row.Wording = hint.New("{retry-done $key}", l.Key)
+	case b.JobWait(l.Key, "").GetLost():
+		row.About += "; accept it as it is, or run it and all its children again"
+		row.Wording = hint.New("{retry-done $key}", l.Key)
 	default:
 		row.About += "; accept it as it is, or redo it"
 		row.Wording = hint.New("{retry-outdated $key}", l.Key)

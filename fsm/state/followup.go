@@ -168,6 +168,7 @@ func (x *Txn) AdvanceFollowUps() {
 	case stepsLeft:
 		x.dropSteps(first)
 	case awaitedLeft:
+		x.withdrawer = first.CauseItem
 		x.tellWaitsFrom(first.Key, first.From, 0)
 	case gatherLeft:
 		x.advanceGathering(first)
@@ -188,6 +189,8 @@ func (x *Txn) AdvanceFollowUps() {
 		x.advanceRetiring(first)
 	case handUpLeft:
 		x.handUp(first)
+	case upgradeLeft:
+		x.advanceUpgrade(first)
 	case startLeft:
 		x.advanceStart(first)
 	default:
@@ -334,7 +337,7 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		isOfItems := f.Kind > steeringLeft && f.Kind <= handUpLeft && f.Kind != triggersLeft
+		isOfItems := f.Kind > steeringLeft && f.Kind <= upgradeLeft && f.Kind != triggersLeft
 		hasSoundKey := why == "" || isKindAboveLevel4(f.Kind)
 		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || f.Kind == gatherLeft)
 		isSoundForItems := isOfItems && hasSoundKey && hasSoundLists

@@ -117,7 +117,7 @@ func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
 	}
 	isDeleted := old.GetPosted() && !l.GetPosted()
 	if wasSentBack := isDone(old) && !isDone(l) && !isDeleted; wasSentBack && x.mayHaveUnmarkedUsers(old) {
-		x.outdate(old, withdrawal{rev: x.changeRev(), ownItem: x.reviewer})
+		x.outdate(old, withdrawal{rev: x.changeRev(), ownItem: x.withdrawer})
 	}
 	// When an item becomes done, or a good result is sent back, its users are blocked or unblocked, and so pass the gate anyway.
 	was, is := lineage.StandingOf(old), lineage.StandingOf(l)

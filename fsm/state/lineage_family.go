@@ -239,13 +239,3 @@ func (x *Txn) AdvanceHandUp() (found bool) {
 	})
 	return found
 }
-
-// CancelCursor says where the follow-up that cancels the tree of a key goes on. It is "" at the beginning.
-func (x *Txn) CancelCursor(key string) string {
-	return x.followUp(boardpb.FollowUp_KIND_CANCEL, key).GetFrom()
-}
-
-// PutCancelCursor stores that cursor. With "", it ends the follow-up.
-func (x *Txn) PutCancelCursor(key, cursor string) {
-	x.keepFollowUp(&boardpb.FollowUp{Kind: boardpb.FollowUp_KIND_CANCEL, Key: key, From: cursor}, cursor != "")
-}

@@ -131,7 +131,7 @@ func (x *Txn) markWithdrawn(l *boardpb.Lease, what boardpb.Lineage_Withdrawn, w 
 			v.Gaps.OutdatedBy, v.OutdatedRev = l.Key, w.rev
 		}
 	})
-	x.PutLease(l)
+	x.putWithdrawn(l, w)
 	if was == lineage.Good || was == lineage.Outdated { // somebody may have accepted what was made from an outdated result
 		x.outdate(l, w)
 	}

@@ -50,13 +50,13 @@ func (x *Txn) putWithdrawal(f *boardpb.FollowUp, w withdrawal) {
 func (x *Txn) SendBackFor(job, item string, requeue func()) {
 	x.KeepAnswers(job, item)
 	if job != "" && !handsOnAnyResult(x) {
-		x.eachAnswerWith(job, item, func(*boardpb.JobWait, *boardpb.Awaited) { x.reviewer = job })
+		x.eachAnswerWith(job, item, func(*boardpb.JobWait, *boardpb.Awaited) { x.withdrawer = job })
 		if x.Awaited(job, "", item) != nil {
-			x.reviewer = job
+			x.withdrawer = job
 		}
 	}
 	requeue()
-	x.reviewer = ""
+	x.withdrawer = ""
 }
 
 // mayHaveUnmarkedUsers tells whether the users of a done item have to be marked when its result is withdrawn or becomes outdated.
@@ -327,10 +327,18 @@ func (x *Txn) markOutdated(user *boardpb.Lease, by string, w withdrawal) {
 		v.Gaps.OutdatedBy = by
 	})
 	x.followCause(user)
-	x.PutLease(user)
+	x.putWithdrawn(user, w)
 	if passesOn {
 		x.outdate(user, w)
 	}
+}
+
+// putWithdrawn stages an item that has got a mark. The waits for the item learn whose withdrawal that was.
+func (x *Txn) putWithdrawn(l *boardpb.Lease, w withdrawal) {
+	outer := x.withdrawer
+	x.withdrawer = w.ownItem
+	x.PutLease(l)
+	x.withdrawer = outer
 }
 
 // lineageThen is a lineage as a fork gets it: not outdated, if that happened only after the fork's rev.

@@ -15,7 +15,8 @@ import (
 // general counts of removed items cannot tell that, so each such pattern has a record with counts of its own.
 //
 // A pipeline may run again and again under the same keys, so the record counts run by run. A run ends when the last
-// pending follower of the pattern is completed. A follower is told only of the removals in its own run and in later ones.
+// pending follower of the pattern is completed. A follower is told only of the removals in its own run and in later ones, unless
+// items of earlier runs are left. Those are its inputs too, so it then lacks all that were removed.
 //
 // In this file, an entry is such a pattern, as it stands in a follower's After list.
 
@@ -158,29 +159,57 @@ func (x *Txn) joinRuns(follower *boardpb.Lease) {
 	})
 }
 
-// runsOfFollower lists a follower's own run of a pattern, and the later ones.
-func (x *Txn) runsOfFollower(follower *boardpb.Lease, entry string) []*boardpb.PatternRun {
-	v := x.runs(entry)
-	return v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= follower.PostedPos }):]
+// ownRun is the index of a follower's own run of a pattern.
+func (x *Txn) ownRun(follower *boardpb.Lease, entry string) int {
+	// A follower may be retried for each night's new items, and so leave its first run behind. It does not if old items were redone.
+	return lastRun(x.runs(entry), func(run *boardpb.PatternRun) bool {
+		isNewNight := !run.Redoes && run.FromPos <= follower.Lineage.GetAfterPos() && !handsOnAnyResult(x)
+		return run.Begun && (run.FromPos <= follower.PostedPos || isNewNight)
+	})
 }
 
-// goneFor counts the removed items of those runs.
-func (x *Txn) goneFor(follower *boardpb.Lease, entry string) (gone, perhaps uint64) {
-	for _, run := range x.runsOfFollower(follower, entry) {
+// goneFor counts the removed items that a held follower lacks. Retention spares the others from then on.
+func (x *Txn) goneFor(follower *boardpb.Lease, p Pattern) (gone, perhaps uint64) {
+	first := x.ownRun(follower, p.text)
+	if x.hasEarlierItems(p, first) {
+		first = 0
+		if x.runs(p.text).SparesAfterRev > 0 {
+			x.editRuns(p.text).SparesAfterRev = 0
+		}
+	}
+	for _, run := range x.runs(p.text).Runs[first:] {
 		gone, perhaps = gone+run.Gone, perhaps+run.PerhapsGone
 	}
 	return gone, perhaps
 }
 
+// hasEarlierItems tells whether an item that was done before a run is still an input. Such items can only get fewer, so the run
+// notes how far the search has got, and all its followers together pass each key once.
+func (x *Txn) hasEarlierItems(p Pattern, index int) bool {
+	if index == 0 || handsOnAnyResult(x) {
+		return false
+	}
+	run, found := x.runs(p.text).Runs[index], aboveAllKeys
+	leaseTable.on(x.b).index.Ascend(max(p.Prefix(), run.EarlierFrom), func(key string, r *Record[storedLease]) bool {
+		x.s.budget.Spend(budget.Key)
+		if r.newest().now.Rev <= run.AfterRev && p.Match(key) {
+			x.s.budget.Spend(budget.Read)
+			if l := x.Lease(key); Covers(p, l) && lineage.StandingOf(l) == lineage.Good && !x.lostResult(l) {
+				found = strings.Clone(key)
+			}
+		}
+		return found == aboveAllKeys && strings.HasPrefix(key, p.Prefix())
+	})
+	if found != run.EarlierFrom {
+		x.editRuns(p.text).Runs[index].EarlierFrom = found
+	}
+	return found != aboveAllKeys
+}
+
 // lostSincePosted tells whether an input was removed from a follower's run after the follower was posted. Of earlier removals the
 // board cannot tell whether they belong to that run, so those only make the result incomplete.
 func (x *Txn) lostSincePosted(follower *boardpb.Lease, entry string) bool {
-	// A follower may be retried for each night's new items, and so leave its first run behind. It does not if old items were redone.
-	runs := x.runsOfFollower(follower, entry)
-	isNewNight := func(run *boardpb.PatternRun) bool {
-		return run.Begun && !run.Redoes && run.FromPos <= follower.Lineage.GetAfterPos()
-	}
-	runs = runs[lastRun(&boardpb.PatternRuns{Runs: runs}, isNewNight):]
+	runs := x.runs(entry).Runs[x.ownRun(follower, entry):]
 	return slices.ContainsFunc(runs, func(run *boardpb.PatternRun) bool { return run.RemovedPos > follower.PostedPos })
 }
 
@@ -264,6 +293,9 @@ func (f *forking) patternRuns() {
 		v = proto.CloneOf(v)
 		v.Runs = v.Runs[:1+lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < f.then.Rev() })]
 		v.SparesAfterRev = min(v.SparesAfterRev, v.Runs[len(v.Runs)-1].AfterRev)
+		for _, run := range v.Runs { // an item that was sent back since may be done in the fork
+			run.EarlierFrom = ""
+		}
 		return f.carry("pattern_runs", v, 0)
 	})
 }

@@ -361,6 +361,7 @@ func (x *Txn) RecountAfter() {
 	// follower searches again.
 	eachPair(&x.b.lineage.feeders.pairs, "", func(_, follower string) bool { x.seekFeeder(follower); return true })
 	x.recheckInputs()
+	x.UpgradeBoard()
 }
 
 // countForFollowers adds a committed lease to the counts of the groups that match it, or with sign -1 takes it out.

@@ -55,12 +55,26 @@ func (x *Txn) tellWaits(old, l *boardpb.Lease) {
 		x.tellWaitsFrom(l.Key, "", x.GrowthOfWaits(l.Key))
 	// A mark passes from child to parent, and a chain of those may be too long for one commit.
 	case isDone(old) && isDone(l) && x.endingOf(old) != x.endingOf(l):
-		if x.b.suspend.waits.has(l.Key) {
-			x.putFollowUp(&boardpb.FollowUp{Kind: awaitedLeft, Key: l.Key, OwedBytes: x.followUp(awaitedLeft, l.Key).GetOwedBytes()})
-		}
+		x.tellWaitsLater(l.Key)
 	case x.endingOf(old) != x.endingOf(l), old.GetAssignee() != l.Assignee:
 		x.tellWaitsFrom(l.Key, "", 0)
 	}
+}
+
+// tellWaitsLater leaves all of tellWaitsFrom to a follow-up.
+func (x *Txn) tellWaitsLater(key string) {
+	if x.b.suspend.waits.has(key) {
+		owed := x.followUp(awaitedLeft, key).GetOwedBytes()
+		x.putFollowUp(&boardpb.FollowUp{Kind: awaitedLeft, Key: key, OwedBytes: owed, CauseItem: x.withdrawerFor(key)})
+	}
+}
+
+// withdrawerFor is the job whose withdrawal the waits for an item are to hear of, or "" if they are also due to hear of another.
+func (x *Txn) withdrawerFor(key string) string {
+	if begun := x.followUp(awaitedLeft, key); handsOnAnyResult(x) || begun != nil && begun.CauseItem != x.withdrawer {
+		return ""
+	}
+	return strings.Clone(x.withdrawer)
 }
 
 // tellWaitsFrom updates the waits for an item. It walks an index whose entries are pairs of an item and a wait, and begins at the
@@ -91,7 +105,8 @@ func (x *Txn) tellWaitsFrom(key, from string, paidBytes uint64) {
 	if next == "" {
 		room.release(room.owedBytes)
 	}
-	x.keepFollowUp(&boardpb.FollowUp{Kind: awaitedLeft, Key: key, From: next, OwedBytes: room.owedBytes}, next != "")
+	rest := &boardpb.FollowUp{Kind: awaitedLeft, Key: key, From: next, OwedBytes: room.owedBytes, CauseItem: x.withdrawerFor(key)}
+	x.keepFollowUp(rest, next != "")
 }
 
 // tellWait records in w, which must be a copy, how the item key stands now. That may end the wait.

@@ -233,7 +233,7 @@ func (x *Txn) forgetRecordsFrom(key, from string, at cut, room *allowance) (next
 		}
 		// An item that the job has only taken over is not its to cancel. A done child may have descendants that are not.
 		if isForgottenChild && x.Lease(a.Item).GetChildOf() == leaseinfo.ParentSum(key) {
-			x.putFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: a.Item})
+			x.forgetTree(a.Item, key)
 		}
 		return true
 	})
@@ -256,12 +256,4 @@ func (x *Txn) forgetWaitsFrom(key, from string, at cut, room *allowance) (next s
 		return next == ""
 	})
 	return next
-}
-
-// ForgottenChild is the key of a child that a rewind has left to be cancelled, if that is the board's next follow-up, or "".
-func (x *Txn) ForgottenChild() string {
-	if f := x.nextFollowUps()[0]; f.Kind == cancelLeft {
-		return f.Key
-	}
-	return ""
 }

@@ -63,7 +63,7 @@ func (x *Txn) noteWithdrawnResult(w *boardpb.JobWait, key string) {
 		if isDone(item) {
 			rev = item.Lineage.GetOutdatedRev()
 		}
-		x.markOutdated(job, key, withdrawal{rev: cmp.Or(rev, x.Head())})
+		x.markOutdated(job, key, withdrawal{rev: cmp.Or(rev, x.Head()), ownItem: x.withdrawer})
 	}
 }
 

@@ -34,15 +34,15 @@ type Txn struct {
 
 	leaseChanges [32]leaseChange // room for commitLeases
 
-	rules    []*ruleIndex  // those that it changed, or counts for
-	turns    []*turnGroup  // the same for groups under fair rules
-	groups   []*afterGroup // the same for entries of after
-	groupsOf *board        // which has those
-	newLinks newLinks
-	relinked int    // leases that are staged only for their count of dependents
-	steering bool   // see Steer
-	settling bool   // it advances follow-ups
-	reviewer string // the job that is sending back an item of its own (see SendBackFor)
+	rules      []*ruleIndex  // those that it changed, or counts for
+	turns      []*turnGroup  // the same for groups under fair rules
+	groups     []*afterGroup // the same for entries of after
+	groupsOf   *board        // which has those
+	newLinks   newLinks
+	relinked   int    // leases that are staged only for their count of dependents
+	steering   bool   // see Steer
+	settling   bool   // it advances follow-ups
+	withdrawer string // the ownItem of the withdrawal that is being staged
 
 	rechecked bool     // see RecheckFeeders
 	batchWith string   // see InBatchWith
@@ -76,7 +76,7 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 	x.s, x.b, x.cmd = s, s.boards[boardName], cmd
 	x.Discard()
 	clear(x.unpacked.list)
-	x.unpacked.list, x.steering, x.settling, x.reviewer = x.unpacked.list[:0], false, false, ""
+	x.unpacked.list, x.steering, x.settling, x.withdrawer = x.unpacked.list[:0], false, false, ""
 	s.leases.release()
 	s.loops.release()
 	s.usages.release()

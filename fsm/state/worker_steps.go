@@ -216,6 +216,9 @@ func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 	// A new attempt cannot use steps that rest on older results of the item's prerequisites.
 	case isHeld(l):
 		spent = l.Generation != old.Generation && len(l.Needs)+len(l.After) > 0 && x.hasNewerResults(l)
+		if spent {
+			x.ForgetChildren(l)
+		}
 	// The item is new, or its prerequisites were edited.
 	case l.Posted:
 		spent = !old.Posted || !slices.Equal(old.Needs, l.Needs) || !slices.Equal(old.After, l.After)

@@ -62,6 +62,9 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 			// Somebody has accepted the item since the result was sent back.
 			case !s.goesBack && user.Lineage.GetAcceptedRev() > s.item.Retried.GetRev() && lineage.StandingOf(user) == lineage.Good:
 				s.hasSkipped = true
+			case r.dependents && s.goesBack && r.hasBegunWith(user, s.item.Key):
+				r.found[key] = true
+				return user
 			// The item is neither running nor done, so it has not used the result.
 			case user.Status() != done && user.Status() != held:
 			case attempts.Outdates(s.item, user, s.goesBack, walk.IsAfter):
@@ -75,6 +78,13 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 		r.exhausted[walk.Rewound()] = !s.hasSkipped
 	}
 	return nil
+}
+
+// hasBegunWith tells whether a queued job has waited or posted children, and needs an item. It will start afresh when that is redone.
+func (r retrier) hasBegunWith(l *boardpb.Lease, need string) bool {
+	isQueued := l.State == boardpb.LeaseState_LEASE_STATE_FREE
+	hasBegun := r.x.JobWait(l.Key, "") != nil && !r.x.JobWait(l.Key, "").Retired
+	return isQueued && hasBegun && slices.Contains(l.Needs, need) && !retryLeavesParents(r.x)
 }
 
 // mends tells whether a source is going to run again. A dry run leaves an invalidated one as it is.
@@ -94,11 +104,28 @@ func (r retrier) nextUser(s *source) *boardpb.Lease {
 		if job == nil {
 			return nil
 		}
-		if !r.found[job.Key] && !job.Cancelled && job.Key != r.ownItem {
+		goesOn := job.Key == r.ownItem && r.isOwnChild(s.item)
+		if !r.found[job.Key] && !job.Cancelled && !goesOn {
 			r.found[job.Key] = true
 			return job
 		}
 	}
+}
+
+// isOwnChild tells whether an item descends from the job that sent this retry. That job steers the item, and so is not redone with
+// it. A job that has only waited for an item is redone like one that needs it.
+func (r retrier) isOwnChild(l *boardpb.Lease) bool {
+	return r.x.Awaited(r.ownItem, "", l.Key) != nil || r.x.DescendsFrom(l, r.x.Lease(r.ownItem))
+}
+
+// mayRedo tells whether the caller may redo a user. A running job may also take back the jobs that it works for, or a review
+// by a child would end only under an administrator's token.
+func (r retrier) mayRedo(user *boardpb.Lease) bool {
+	worksFor := func() bool {
+		own := r.x.Lease(r.ownItem)
+		return !retryLeavesParents(r.x) && own.GetOwner() == board.Caller(r.x) && own.Pending() && r.x.DescendsFrom(own, user)
+	}
+	return (r.mayChange(user) || worksFor()) && r.inScope(user)
 }
 
 // isStale tells whether a trigger has posted the item user for a result of the source that was or is being sent back. It leaves
@@ -315,7 +342,7 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 			if !r.redoOne(top.item, path[len(path)-1].item) && !r.selects(top.item) {
 				skipped++
 			}
-		case r.mayChange(user) && r.inScope(user):
+		case r.mayRedo(user):
 			// A dry run must finish in this step from here on. In several steps, it would count shared dependents more than once.
 			r.unbounded = r.items.DryRun
 			path = append(path, r.sourceOfUser(user))
@@ -355,6 +382,10 @@ func (r retrier) redoOne(l, used *boardpb.Lease) bool {
 	if !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))
 		r.x.KeepAnswers(r.ownItem, l.Key)
+		if r.hasBegunWith(l, cause) { // its children would otherwise run, and be paid for, until the job starts afresh
+			r.x.ForgetChildren(l)
+			r.x.ForgetSteps(l)
+		}
 		r.x.OutdateAnswersWith(l.Key, used)
 		r.redo(l, note)
 	}

@@ -78,6 +78,9 @@ func (r retrier) redo(l *boardpb.Lease, note string) {
 	}
 	r.x.AskRedo(l.Key)
 	if l.Status() == done || l.Status() == held {
+		if !r.x.GoesBack(l.Key) {
+			r.x.ForgetChildren(l)
+		}
 		board.Redo(r.x, l, note)
 	} else {
 		board.Requeue(r.x, l, note)

@@ -37,7 +37,7 @@ func StatusWord(l *boardpb.Lease) string {
 	return l.Status().Word()
 }
 
-// IsMoot tells whether a trigger posted a done or cancelled item for a record that has since been sent back or invalidated.
+// IsMoot tells whether a trigger or a job posted a done or cancelled item from something that has since been withdrawn.
 func IsMoot(l *boardpb.Lease) bool {
 	return lineage.StandingOf(l) == lineage.Moot || l.GetCancelled() && l.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE
 }
@@ -56,6 +56,8 @@ func Cause(l *boardpb.Lease) string {
 	switch standing := lineage.StandingOf(l); {
 	case standing == lineage.Invalidated:
 		return "its result was marked as wrong"
+	case standing == lineage.Moot && l.ChildOf != 0:
+		return "the job that posted it has gone back to an earlier step, or started afresh"
 	case standing == lineage.Moot:
 		return "a trigger posted it for a record that was sent back or invalidated"
 	case l.GetLineage().GetWithdrawn() == boardpb.Lineage_WITHDRAWN_INPUT:
@@ -75,7 +77,7 @@ func Remedy(l *boardpb.Lease) *boardpb.Wording {
 	case lineage.Invalidated:
 		return hint.New("to redo it: {retry-done $key}", l.Key)
 	case lineage.Moot:
-		return hint.New("use the item that the trigger posts for the new record; to read this result all the same: {result-outdated $key}", l.Key)
+		return hint.New("use the item that is posted in its place; to read this result all the same: {result-outdated $key}", l.Key)
 	}
 	return hint.New("to redo it: {retry-outdated $key}; to use it as it is: {accept $key}", l.Key)
 }

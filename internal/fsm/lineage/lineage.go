@@ -88,7 +88,7 @@ const (
 	Good                        // it may be handed on
 	Outdated                    // it was made from something that was withdrawn, and waits to be redone or accepted
 	Invalidated                 // somebody has marked it as wrong
-	Moot                        // a trigger posted the item for a record that was withdrawn, so it counts as cancelled
+	Moot                        // a trigger or a job posted the item from something that was withdrawn, so it counts as cancelled
 )
 
 // StandingOf is the standing of an item's result. The item may be nil. All results but the good ones have an OutdatedBy.

@@ -12,7 +12,7 @@ export const standingReason = (claim) => {
 
 /** What the state of an item's result or input means for its reader, and what to do about it. @param {Claim} claim */
 function advice({ standing, moot, status, lacks_input, incomplete }) {
-  if (moot) return "It holds nothing up, and the trigger posts a new item if the record is made again.";
+  if (moot) return "It holds nothing up. The trigger or job that posted it posts a new item if one is due.";
   if (standing === "invalidated") return "Nobody gets this result. Retry the item to make another.";
   if (standing) return `${status === "done" ? "Nobody gets this result" : "The job cannot go on"} until you redo or accept it.`;
   if (lacks_input) return "An input is gone or invalidated. Restore it and retry this item, or accept the gap to let it run without.";

@@ -1,0 +1,49 @@
+package state
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A child's input is a copy of what its job has worked out. When the job forgets that work, because it goes back to a wait or starts
+// afresh on new results, the child and its descendants are moot: the job will post others instead, or the same keys again.
+// A follow-up of the kind cancelLeft walks each such tree (see steer.CancelForgotten). Its CauseItem is the job.
+
+// ForgetChildren makes all children of a job moot.
+func (x *Txn) ForgetChildren(job *boardpb.Lease) {
+	if x.b.family != nil && !handsOnAnyResult(x) && x.NextChild(job, nil) != nil {
+		x.forgetTree(job.Key, job.Key)
+	}
+}
+
+// forgetTree leaves the follow-up for the tree of root, which is a child of job or job itself.
+func (x *Txn) forgetTree(root, job string) {
+	if begun := x.followUp(cancelLeft, root); begun != nil && root == job { // the job's own parent may have forgotten it
+		job = begun.CauseItem
+	}
+	x.putFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: root, CauseItem: strings.Clone(job)})
+}
+
+// ForgottenTree is the board's next follow-up if it is of that kind, or nil.
+func (x *Txn) ForgottenTree() *boardpb.FollowUp {
+	if f := x.nextFollowUps()[0]; f.Kind == cancelLeft {
+		return f
+	}
+	return nil
+}
+
+// PutTreeCursor stores where the walk of such a follow-up goes on. With "", it ends the follow-up.
+func (x *Txn) PutTreeCursor(f *boardpb.FollowUp, cursor string) {
+	x.keepFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: f.Key, CauseItem: f.CauseItem, From: cursor}, cursor != "")
+}
+
+// MarkForgotten makes a done or cancelled descendant of job moot, and tells whether that was still to do.
+func (x *Txn) MarkForgotten(key, job string) bool {
+	l := x.Lease(key)
+	if l.Lineage.GetWithdrawn() == causeWithdrawn {
+		return false
+	}
+	x.markWithdrawn(l, causeWithdrawn, withdrawal{rev: x.Head(), ownItem: job})
+	return true
+}
