@@ -43,7 +43,7 @@ func lines() map[string]string {
 		"search": "search pool", "trigger add": "trigger add t --on facts/a --post claims/t", "trigger list": "trigger list", "trigger remove": "trigger remove t",
 		"claim": "claim claims/a", "heartbeat": "heartbeat claims/a --gen 1", "release": "release claims/a --gen 1",
 		"complete": "complete claims/a --gen 1", "fail": "fail claims/a --gen 1", "claims": "claims",
-		"cancel": "cancel claims/a", "retry": "retry claims/a", "edit": "edit claims/a --priority 1", "queue list": "queue list",
+		"cancel": "cancel claims/a", "retry": "retry claims/a", "accept": "accept claims/a", "edit": "edit claims/a --priority 1", "queue list": "queue list",
 		"queue pause": "queue pause claims/*", "queue resume": "queue resume claims/*", "queue limit": "queue limit claims/* --running 1",
 		"queue open": "queue open claims/*", "queue finish": "queue finish claims/*",
 		"send": "send bob hello", "inbox": "inbox", "who": "who", "lock": "lock a -- true", "unlock": "unlock a", "locks": "locks --check a",

@@ -68,3 +68,15 @@ def test_a_retry_from_a_step_keeps_the_steps_before_it(board):
             finish(board, job)
         board.retry("claims/steps", from_step="second")
     assert ran == ["first", "second", "second"]
+
+
+def test_a_worker_that_is_stuck_behind_an_outdated_result_says_what_to_do(board):
+    board.post("claims/report", 30, needs=["claims/sum"])
+    with pytest.raises(raftboard.Stuck, match=r"redo claims/sum with board.retry\(outdated=True\)"):
+        finish(board)
+
+
+def test_get_and_search_mark_an_outdated_result(board):
+    assert board.get("claims/sum").outdated
+    assert not board.get("claims/part").outdated
+    assert [hit.outdated for hit in board.search("20") if hit.kind == "result"] == [True]

@@ -160,6 +160,8 @@ func remedyFor(b *state.Board, a *boardpb.Awaited) string {
 		return "check the key; post the job's own items with the option child, which keeps them; to await a key that comes later, give a timeout"
 	case boardpb.Awaited_STATUS_REMOVED:
 		return "check the key, and let the job post its items with the option child, which keeps them"
+	case boardpb.Awaited_STATUS_INVALIDATED:
+		return "retry it with the status done and with its dependents, or let the job ask for partial results"
 	case boardpb.Awaited_STATUS_WRONG_PERSON:
 		return "assign it to " + a.Assignee + " again, and retry it and then " + a.Key
 	}

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from ._errors import Error, NotDone
 from ._guesses import Guiding
 from ._holding import Hold
+from ._records import Object
 from ._rules import Queue
 
 
@@ -57,14 +58,20 @@ def stranded_in(queue: Queue) -> int:
     return int(queue.json.get("stranded", {}).get("items", 0))
 
 
+def cause_of(row: Object) -> str:
+    """Say in one word why an item holds up others."""
+    return "outdated" if row.get("standing") == "outdated" and not row.get("moot") else str(row["status"])
+
+
 def stuck_error(pattern: str, queue: Queue) -> Stuck:
     advice = {
         "parked": "fix the cause, and put {} back with board.retry",
         "cancelled": 'put {} back with board.retry(status="cancelled"), '
         "or give up what needs it with board.cancel(dependents=True)",
         "blocked": "post the items that {} comes after, or say with board.finish_queue that none will come",
+        "outdated": "redo {} with board.retry(outdated=True), or use it as it is with board.accept_items",
     }
-    causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in advice}
+    causes = {cause: [row["key"] for row in queue.json["parked"] if cause_of(row) == cause] for cause in advice}
     hint = "; ".join(advice[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
     message = f"{pattern} has items that wait until you act: {queue.counts['parked']} parked and {queue.stuck} blocked"
     if stranded := queue.json.get("stranded"):

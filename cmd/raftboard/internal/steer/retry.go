@@ -115,7 +115,8 @@ func (a *app) noteOutdated(s selection, total client.Steered) {
 		return
 	}
 	keys := total.OutdatedKeys()
-	a.console.Warn("note: this %s %s outdated: %s", s.tense("leaves", "would leave"), cli.CountOf(total.Outdated, "dependent"), board.SomeOf(keys, total.Outdated))
+	a.console.Warn("note: this %s %s outdated: %s, with whatever was made from that",
+		s.tense("leaves", "would leave"), cli.CountOf(total.Outdated, "dependent"), board.SomeOf(keys, total.Outdated))
 	switch {
 	case s.DryRun:
 		a.console.Warn("hint: --dependents redoes those too")

@@ -186,6 +186,9 @@ func (act action) summary(s selection, total client.Steered) string {
 	if s.isKey() && total.Changed > 0 {
 		what = s.Pattern
 	}
+	if s.isKey() && total.Changed > 1 { // only retry --outdated changes more than the key
+		what += " and " + cli.CountOf(total.Changed-1, "item") + " that it was made from"
+	}
 	if total.Children > 0 && total.Changed == 0 {
 		what = countOfChildren(total.Children)
 	} else if total.Children > 0 {
