@@ -186,13 +186,15 @@ func (o *lineageOracle) isNewAt(clock int, step *tracedItem, f *fact) bool {
 }
 
 // lacks tells whether a step must be told of a removed result. From level 7 on, a step that is retried begins a new run, and one that
-// gets any result of an earlier run lacks all of them.
+// gets a result of an earlier run lacks the others of that run.
 func (o *lineageOracle) lacks(step *tracedItem, f *fact) bool {
 	if !o.board().AtLevel(state.Level7) {
 		return o.isOfRun(step, f)
 	}
-	isOld := func(input *fact) bool { return !o.isNewAt(step.seenAt, step, input) }
-	return !isOld(f) || slices.ContainsFunc(o.inputsOf(step), func(input *fact) bool { return isOld(input) && input.item.lease.Lineage.GetAcceptedRev() == 0 })
+	isOlder := func(input *fact) bool {
+		return input.doneAt < f.doneAt && input.item.lease.Lineage.GetAcceptedRev() == 0
+	}
+	return o.isNewAt(step.seenAt, step, f) || slices.ContainsFunc(o.inputsOf(step), isOlder)
 }
 
 // mayBeMoot tells whether a trigger has posted an item for a record that was withdrawn, so that it may be nobody's input.

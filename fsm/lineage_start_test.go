@@ -81,6 +81,17 @@ func TestASumOfWhatIsLeftOfAnEarlierNightIsIncomplete(t *testing.T) {
 	}
 }
 
+func TestANightThatWasPurgedWholeIsNoGap(t *testing.T) {
+	r := beforeSum(t, 0, `after: "claims/part/*"`)
+	r.finishItem("claims/sum")
+	r.outside("purge claims/part/* done")
+	for night := range uint64(2) {
+		r.finishAll(r.postMany(1, &boardpb.Item{Key: fmt.Sprint("claims/part/", night, "-%d")}))
+		r.outside(sendBack, "claims/sum")
+		r.runStep("claims/sum", night+1, 0)
+	}
+}
+
 func TestRetentionSparesWhatIsLeftOfAnEarlierNightWhileASumReadsIt(t *testing.T) {
 	r := beforeSum(t, 5, `after: "claims/part/*"`)
 	r.finishItem("claims/sum")

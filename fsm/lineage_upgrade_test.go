@@ -44,6 +44,21 @@ func TestWhatWasWithdrawnBeforeTheRiseIsNotHandedOnAfterIt(t *testing.T) {
 	everyBoardReplays(t, r.fsm.View())
 }
 
+func TestAJobThatGotAWithdrawnAnswerBeforeTheRiseIsOutdatedUnlessItWaitedAgain(t *testing.T) {
+	for waitsAgain, want := range map[bool]lineage.Standing{false: lineage.Outdated, true: lineage.Good} {
+		r := betweenSteps(t, state.Level6)
+		r.outside(sendBack, "claims/c1")
+		r.finishItem("claims/c1")
+		if waitsAgain {
+			r.must(`op wait_for {%s name: "again" items: "claims/c1"}`, r.leaseOfParent())
+		}
+		r.do(levelOf(MaxLevel))
+		r.settle()
+		r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+		r.wantStanding("claims/p", want)
+	}
+}
+
 func TestAForkOfABoardThatWasClosedBeforeTheRiseHandsOnNothingWithdrawn(t *testing.T) {
 	r := withdrawnAtLevel6(t)
 	r.must(`op board_close {name: "default"}`)

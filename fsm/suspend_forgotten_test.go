@@ -88,17 +88,95 @@ func TestARetryByHandLeavesTheChildrenOfAGoodResult(t *testing.T) {
 	r.wantStanding("claims/c1", lineage.Good)
 }
 
-func TestAReviewerThatHasWaitedForTheDraftIsRedoneWithIt(t *testing.T) {
-	r := withParent(t, "")
-	r.must("enqueue claims/c1 1")
-	r.finishItem("claims/c1")
-	r.wantWait(`items: "claims/c1"`, "c1:done7")
-	r.storeStep("verdict")
-	if got := r.must(sendBackChild, true); got.Tally.Dependents != 1 {
-		t.Fatal(got)
+func TestAPlainRetryOfAnOutdatedJobWithdrawsItsChildren(t *testing.T) {
+	r := doneBetweenSteps(t)
+	r.outside("invalidate claims/p")
+	r.outside(sendBack, "claims/p")
+	r.wantStanding("claims/c1", lineage.Moot)
+}
+
+// withPayment has a job whose input is claims/source, and which waits for its child claims/pay/1.
+func withPayment(t *testing.T, link string) *queueRig {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	r.must("enqueue claims/source 1")
+	r.must(`op enqueue {items {key: "claims/p" value: "1" %s}}`, link)
+	r.finishItem("claims/source")
+	r.must("claim claims/p")
+	r.postChild("claims/pay/1", "")
+	r.wantWait(`items: "claims/pay/*"`, "suspended")
+	return r
+}
+
+const redoSource = `op retry_items {items {pattern: "claims/source" statuses: ITEM_STATUS_DONE} dependents: true}`
+
+func TestASumWaitsForTheChildrenThatReplaceForgottenOnes(t *testing.T) {
+	for _, link := range []string{`needs: "claims/source"`, `after: "claims/sour*"`} {
+		for _, next := range []string{"claims/pay/1", "claims/pay/2"} {
+			r := withPayment(t, link)
+			r.postStep("claims/sum", "claims/pay/*")
+			r.outside(redoSource)
+			r.wantStatus("claims/pay/1", "cancelled")
+			r.postStep("claims/second", "claims/pay/*")
+			r.finishItem("claims/source")
+			r.must("claim claims/p")
+			r.wantStatus("claims/sum", "blocked")
+			r.wantStatus("claims/second", "blocked")
+			r.postChild(next, "")
+			r.finishItem(next)
+			r.runStep("claims/sum", 1, 0)
+			r.runStep("claims/second", 1, 0)
+		}
 	}
-	r.wantSteps()
-	r.wantWait(`items: "claims/c1"`, "suspended")
+}
+
+func TestAnotherJobRunsAForgottenChildAgain(t *testing.T) {
+	r := withPayment(t, `needs: "claims/source"`)
+	r.finishItem("claims/pay/1")
+	r.outside(redoSource)
+	r.must("enqueue claims/other 1")
+	r.must(`op enqueue {items {key: "claims/pay/1" value: "1"} children: true accept_identical: true fence {key: "claims/other" generation: %d}}`,
+		r.must("claim claims/other").Generation)
+	r.finishItem("claims/pay/1")
+	r.wantStanding("claims/pay/1", lineage.Good)
+}
+
+func TestAJobDoesNotForgetAChildThatItNeeds(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.must("op release {%s}", r.leaseOfParent())
+	r.outside(`op edit_items {items {pattern: "claims/p"} needs {keys: "claims/c1"}}`)
+	r.finishItem("claims/c1")
+	r.finishItem("claims/p")
+	r.outside(sendBackChild, true)
+	r.wantStatus("claims/c1", "ready")
+}
+
+func TestTheChildrenOfATriggeredJobGoWithItUnlessItIsTheReviewer(t *testing.T) {
+	const retry = `op retry_items {items {pattern: "claims/ask/a" statuses: ITEM_STATUS_DONE} dependents: %t}`
+	for _, when := range []string{"done", "running", "reviewing"} {
+		for _, dependents := range []bool{true, false} {
+			r := gradedPipeline(t)
+			r.must("enqueue claims/ask/a 1")
+			r.finishItem("claims/ask/a")
+			job := r.must("claim_next claims/grade/*")
+			lease := fmt.Sprintf("key: %q generation: %d", job.Key, job.Generation)
+			r.must(`op enqueue {items {key: "claims/pay" value: "1"} children: true fence {%s}}`, lease)
+			r.finishItem("claims/pay")
+			want := lineage.Moot
+			switch when {
+			case "done":
+				r.must(`op complete {%s result: "1"}`, lease)
+				fallthrough
+			case "running":
+				r.outside(retry, dependents)
+			default:
+				r.must(retry, dependents)
+				r.must(`op complete {%s result: "1"}`, lease)
+				want = lineage.Good
+			}
+			r.wantStanding("claims/pay", want)
+		}
+	}
 }
 
 func TestAChildMayTakeItsOwnParentBack(t *testing.T) {
@@ -109,7 +187,7 @@ func TestAChildMayTakeItsOwnParentBack(t *testing.T) {
 		r.apply(post)
 		r.must("claim claims/p")
 		r.postChild("claims/c1", "")
-		r.postChild("claims/review", "")
+		r.postChild("claims/review", `needs: "claims/c1"`)
 		r.finishItem("claims/c1")
 		r.wantWait(allParts, "c1:done7")
 		r.storeStep("later")

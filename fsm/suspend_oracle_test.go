@@ -243,7 +243,7 @@ func (w *waitWalk) checkForgotten(old, l *boardpb.Lease, job *modelJob, c *board
 		return
 	}
 	isEdited := old.PostedVersion != l.PostedVersion || !slices.Equal(old.Needs, l.Needs)
-	mayHaveNewInputs := len(l.Needs)+len(l.After) > 0 && old.Generation != l.Generation
+	mayHaveNewInputs := len(l.Needs)+len(l.After) > 0 && (old.Generation != l.Generation || c.GetRetryItems().GetDependents())
 	wasStopped := old.Status().Word() == "held" && old.State != l.State && l.Previous[0].Stopped
 	startsAfresh := c.GetRetryItems().GetForgetSteps() || wasStopped || old.Status().Word() == "done"
 	if !isEdited && !mayHaveNewInputs && !startsAfresh {

@@ -84,7 +84,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 			if mayCloseCycle(x, l, item) {
 				waiting = append(waiting, item.Key)
 			}
-			r = postTakenChild(x, x.Lease(o.Fence.Key), item)
+			r = postTakenChild(x, o, item)
 			progress.mark(row, onBoard)
 		// The item exists, but the board no longer has its input. Posting it again may restore that input.
 		case lostInput(x, l):

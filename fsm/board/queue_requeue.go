@@ -89,7 +89,8 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 // delayed item keeps its count of attempts. An item that jobs have sent back too often is parked instead.
 func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 	rounds := nextRounds(x, l)
-	if l.State == done && x.HasJobWaits() {
+	mayHaveReviewer := x.HasJobWaits() || x.HasTriggers() && x.AtLevel(state.Level7)
+	if l.State == done && mayHaveReviewer {
 		x.SendBackFor(OriginOfWork(x).Item, l.Key, func() { requeue(x, l, note, rounds) })
 	} else {
 		requeue(x, l, note, rounds)

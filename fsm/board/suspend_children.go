@@ -9,6 +9,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/lineage"
 )
 
 // A job that waits runs from the top after each wait, and so posts its children again. A job may also start afresh, without its
@@ -136,7 +137,7 @@ func mayBeOwnPost(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) bool 
 func mayAdopt(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 	parent := x.Lease(o.Fence.Key)
 	switch {
-	case item.Assignee != "", mayRedoChild(x, parent, x.Lease(item.Key)):
+	case item.Assignee != "", lineage.IsForgotten(x.Lease(item.Key)), mayRedoChild(x, parent, x.Lease(item.Key)):
 		return false
 	case o.AcceptIdentical:
 		return item.Key != parent.Key && isIdentical(x, x.Lease(item.Key), item)
@@ -145,9 +146,10 @@ func mayAdopt(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 }
 
 // postTakenChild posts a child whose key is in use. If the item under that key is a child from an earlier start of the job, it
-// runs again. In any other case the post is refused.
-func postTakenChild(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) *boardpb.Result {
-	if mayRedoChild(x, parent, x.Lease(item.Key)) {
+// runs again, as does an identical child that another job has forgotten. In any other case the post is refused.
+func postTakenChild(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) *boardpb.Result {
+	parent, old := x.Lease(o.Fence.Key), x.Lease(item.Key)
+	if takesOver := o.AcceptIdentical && lineage.IsForgotten(old) && isIdentical(x, old, item); takesOver || mayRedoChild(x, parent, old) {
 		return redoChild(x, item)
 	}
 	r := existsAlready(x, item.Key)

@@ -12698,6 +12698,7 @@ type Lineage struct {
 	// item was posted after parent_pos.
 	ParentPos     uint64 `protobuf:"varint,20,opt,name=parent_pos,json=parentPos,proto3" json:"parent_pos,omitempty"`
 	ParentSum     uint64 `protobuf:"varint,21,opt,name=parent_sum,json=parentSum,proto3" json:"parent_sum,omitempty"`
+	SentCauseBack bool   `protobuf:"varint,22,opt,name=sent_cause_back,json=sentCauseBack,proto3" json:"sent_cause_back,omitempty"` // its own job has sent back the result that the trigger posted it for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12877,6 +12878,13 @@ func (x *Lineage) GetParentSum() uint64 {
 		return x.ParentSum
 	}
 	return 0
+}
+
+func (x *Lineage) GetSentCauseBack() bool {
+	if x != nil {
+		return x.SentCauseBack
+	}
+	return false
 }
 
 // InputGaps says what is missing from the input of an attempt, or no longer stands (feature level 5).
@@ -19599,7 +19607,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
 	"\rsince_wall_ms\x18\x02 \x01(\x03R\vsinceWallMs\x12\x1a\n" +
-	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xcd\x06\n" +
+	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xf5\x06\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -19629,7 +19637,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"parent_pos\x18\x14 \x01(\x04R\tparentPos\x12\x1d\n" +
 	"\n" +
-	"parent_sum\x18\x15 \x01(\x04R\tparentSum\"f\n" +
+	"parent_sum\x18\x15 \x01(\x04R\tparentSum\x12&\n" +
+	"\x0fsent_cause_back\x18\x16 \x01(\bR\rsentCauseBack\"f\n" +
 	"\tWithdrawn\x12\x19\n" +
 	"\x15WITHDRAWN_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fWITHDRAWN_CAUSE\x10\x01\x12\x13\n" +

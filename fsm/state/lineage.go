@@ -125,6 +125,7 @@ func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
 	if was != is && !passGate && !handsOnAnyResult(x) {
 		x.recheckUsers(l.Key)
 	}
+	x.forgetChildrenOfMoot(old, l)
 	if x.HasTriggers() || x.b.firingBytes > 0 {
 		x.followFeeders(old, l)
 	}

@@ -116,7 +116,7 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 		}
 	}
 	for i, p := range patterns {
-		gone, perhaps := x.goneFor(l, p)
+		gone, perhaps := x.goneSince(p, x.firstInputRun(l, p))
 		if slices.ContainsFunc(patterns[:i], p.Overlaps) { // an earlier pattern may have counted the same items
 			gone, perhaps = 0, perhaps+gone
 		}

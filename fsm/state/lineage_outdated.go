@@ -54,6 +54,11 @@ func (x *Txn) SendBackFor(job, item string, requeue func()) {
 		if x.Awaited(job, "", item) != nil {
 			x.withdrawer = job
 		}
+		if l := x.Lease(job); l.GetLineage().GetCauseItem() == item {
+			l = x.CloneLease(l)
+			lineage.Change(l, func(v *boardpb.Lineage) { v.SentCauseBack = true })
+			x.PutLease(l)
+		}
 	}
 	requeue()
 	x.withdrawer = ""

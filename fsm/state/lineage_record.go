@@ -17,7 +17,7 @@ const (
 	doubtfulSourceTag, invalidatedTag            = 6, 7
 	withdrawnTag, heldUpByTag, lacksInputTag     = 15, 16, 17
 	acceptsGapsTag, acceptedRevTag, parentPosTag = 18, 19, 20
-	parentSumTag                                 = 21
+	parentSumTag, sentCauseBackTag               = 21, 22
 )
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {
@@ -59,6 +59,7 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 	e.added(acceptedRevTag, v.AcceptedRev)
 	e.added(parentPosTag, v.ParentPos)
 	e.added(parentSumTag, v.ParentSum)
+	e.flagField(sentCauseBackTag, v.SentCauseBack)
 }
 
 func (r *reader) lineage(l *boardpb.Lease) {
@@ -103,6 +104,7 @@ func (r *reader) lineage(l *boardpb.Lease) {
 	v.AcceptedRev = r.added(acceptedRevTag)
 	v.ParentPos = r.added(parentPosTag)
 	v.ParentSum = r.added(parentSumTag)
+	v.SentCauseBack = r.added(sentCauseBackTag) != 0
 }
 
 // linkMemory is the price of a pair in an index, beside its texts.

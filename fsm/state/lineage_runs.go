@@ -16,7 +16,7 @@ import (
 //
 // A pipeline may run again and again under the same keys, so the record counts run by run. A run ends when the last
 // pending follower of the pattern is completed. A follower is told only of the removals in its own run and in later ones, unless
-// items of earlier runs are left. Those are its inputs too, so it then lacks all that were removed.
+// items of earlier runs are left. Those are its inputs too, so the oldest such run then counts as its own.
 //
 // In this file, an entry is such a pattern, as it stands in a follower's After list.
 
@@ -168,15 +168,21 @@ func (x *Txn) ownRun(follower *boardpb.Lease, entry string) int {
 	})
 }
 
-// goneFor counts the removed items that a held follower lacks. Retention spares the others from then on.
-func (x *Txn) goneFor(follower *boardpb.Lease, p Pattern) (gone, perhaps uint64) {
-	first := x.ownRun(follower, p.text)
-	if x.hasEarlierItems(p, first) {
-		first = 0
-		if x.runs(p.text).SparesAfterRev > 0 {
-			x.editRuns(p.text).SparesAfterRev = 0
-		}
+// firstInputRun is the index of the oldest run that a held follower gets items of. It makes retention spare those.
+func (x *Txn) firstInputRun(follower *boardpb.Lease, p Pattern) int {
+	own := x.ownRun(follower, p.text)
+	first := own
+	for x.hasEarlierItems(p, first) {
+		first--
 	}
+	if rev := x.runs(p.text).Runs[first].AfterRev; first < own && rev < x.runs(p.text).SparesAfterRev {
+		x.editRuns(p.text).SparesAfterRev = rev
+	}
+	return first
+}
+
+// goneSince counts the removed items of a run and the later ones.
+func (x *Txn) goneSince(p Pattern, first int) (gone, perhaps uint64) {
 	for _, run := range x.runs(p.text).Runs[first:] {
 		gone, perhaps = gone+run.Gone, perhaps+run.PerhapsGone
 	}

@@ -250,6 +250,10 @@ func (x *Txn) advanceUsers(f *boardpb.FollowUp) {
 }
 
 func (x *Txn) recheck(l *boardpb.Lease) {
+	if isQueued(l) && len(l.After) > 0 {
+		x.updateFollower(l, l.Unmatched|x.onlyForgotten(l.After))
+		l = x.Lease(l.Key)
+	}
 	next := CloneLease(l)
 	x.followCause(next)
 	if isQueued(l) {

@@ -29,7 +29,7 @@ type afterGroup struct {
 	countedBelow string
 }
 
-type afterCounts struct{ items, pending, parked, outdated, invalidated, doubtful int }
+type afterCounts struct{ items, pending, parked, outdated, invalidated, doubtful, forgotten int }
 
 // afterIndex holds a group for each entry that has followers, and during a Txn for those that it looks at.
 type afterIndex struct {
@@ -60,6 +60,9 @@ func (g *afterGroup) count(c *afterCounts, l *boardpb.Lease, sign int) {
 		if lineage.HasDoubtfulResult(l) {
 			c.doubtful += sign
 		}
+		if lineage.IsForgotten(l) {
+			c.forgotten += sign
+		}
 	}
 }
 
@@ -70,13 +73,13 @@ func (g *afterGroup) now() afterCounts {
 	}
 	c, d := g.counts, g.staged
 	return afterCounts{c.items + d.items, c.pending + d.pending, c.parked + d.parked, c.outdated + d.outdated,
-		c.invalidated + d.invalidated, c.doubtful + d.doubtful}
+		c.invalidated + d.invalidated, c.doubtful + d.doubtful, c.forgotten + d.forgotten}
 }
 
 // busy tells whether the group blocks its followers, because it has pending items or is still being counted.
 func (g *afterGroup) busy() bool { return g.uncounted || g.counts.pending+g.staged.pending > 0 }
 
-func (g *afterGroup) matched() bool { return !g.uncounted && g.counts.items+g.staged.items > 0 }
+func (g *afterGroup) matched() bool { return g.now().items > g.now().forgotten }
 
 // activeAfter are the entries that an item follows until it has ended.
 func activeAfter(l *boardpb.Lease) []string {
@@ -202,6 +205,9 @@ func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
 	} else if l.Unmatched != 0 && l.Pending() && !old.Pending() {
 		// The item is pending again. Its bits were not updated meanwhile, so a match may have come and been removed unnoticed.
 		l.Unmatched &= x.neverMatched(l.After)
+	}
+	if beginsToFollow := l.Pending() && (edited || !old.Pending()); beginsToFollow && !handsOnAnyResult(x) {
+		l.Unmatched |= x.onlyForgotten(l.After)
 	}
 	l.Awaiting, l.Unmatched = x.awaits(l)
 	// A fork copies the board as of an earlier rev, and the board keeps an item's old state for that only if the item gets a new

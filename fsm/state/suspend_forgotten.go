@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
 // A child's input is a copy of what its job has worked out. When the job forgets that work, because it goes back to a wait or starts
@@ -45,5 +46,27 @@ func (x *Txn) MarkForgotten(key, job string) bool {
 		return false
 	}
 	x.markWithdrawn(l, causeWithdrawn, withdrawal{rev: x.Head(), ownItem: job})
+	x.recheckFollowers(key)
 	return true
+}
+
+// forgetChildrenOfMoot runs when an item has changed from old to l. A trigger's item that has become moot takes its children with
+// it, also those that it posts until its job ends. A reviewer keeps them, because it has made them knowing that.
+func (x *Txn) forgetChildrenOfMoot(old, l *boardpb.Lease) {
+	isMoot := l.Lineage.GetWithdrawn() == causeWithdrawn && !lineage.IsForgotten(l)
+	isNews := old.GetLineage().GetWithdrawn() != causeWithdrawn || isHeld(old) && !isHeld(l)
+	if isMoot && isNews && !l.Lineage.SentCauseBack {
+		x.ForgetChildren(l)
+	}
+}
+
+// onlyForgotten sets the bits, as in Lease.Unmatched, of the patterns whose items are all forgotten children. A follower waits for
+// a first match again, because the job is about to post others.
+func (x *Txn) onlyForgotten(after []string) (bits uint32) {
+	Patterns(after, func(entry string, bit uint32) {
+		if counts := x.afterGroup(entry).now(); counts.forgotten > 0 && counts.forgotten == counts.items {
+			bits |= bit
+		}
+	})
+	return bits
 }

@@ -265,6 +265,14 @@ func (x *Txn) inputsChangedAfter(l *boardpb.Lease, inputsRev uint64) (newer bool
 	return false
 }
 
+// StartedFrom tells whether a job, which has waited or posted children, had an item among its inputs when it began.
+func (x *Txn) StartedFrom(job, item *boardpb.Lease) bool {
+	return slices.ContainsFunc(slices.Concat(job.Needs, job.After), func(entry string) bool {
+		p, _ := ParsePattern(entry)
+		return entry == item.Key || Covers(p, item) && !x.CameDuringWaits(job, item)
+	})
+}
+
 // Steps visits the steps of an item in the order of their names, starting at the name from, until each returns false. It skips
 // the steps that a follow-up has yet to drop.
 func (b *Board) Steps(key, from string, each func(*boardpb.JobStep) bool) {

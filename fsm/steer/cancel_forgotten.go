@@ -2,6 +2,7 @@ package steer
 
 import (
 	"cmp"
+	"slices"
 
 	"raftboard/fsm/board"
 	"raftboard/fsm/internal/budget"
@@ -24,7 +25,7 @@ func CancelForgotten(x *state.Txn, f *boardpb.FollowUp) {
 		x.Steer()
 		w := newTreeWalk(x, root)
 		w.resume(parseCursor(f.From))
-		stopped = w.run(&forgottenTree{x: x, job: f.CauseItem})
+		stopped = w.run(&forgottenTree{x: x, job: f.CauseItem, needs: x.Lease(f.CauseItem).GetNeeds()})
 	}
 	x.PutTreeCursor(f, stopped)
 }
@@ -32,7 +33,8 @@ func CancelForgotten(x *state.Txn, f *boardpb.FollowUp) {
 // forgottenTree withdraws the items that a walk meets.
 type forgottenTree struct {
 	x              *state.Txn
-	job            string // it has forgotten them
+	job            string   // it has forgotten them
+	needs          []string // of that job
 	changes, moves int
 }
 
@@ -41,6 +43,8 @@ func (f *forgottenTree) enter(l *boardpb.Lease) stage {
 	case l.Key == f.job:
 		return ofMarks
 	case l.ChildOf == leaseinfo.Adopted: // a job has only taken it over, so it was not made from that job's work
+		return leaving
+	case slices.Contains(f.needs, l.Key): // the job could never run again
 		return leaving
 	}
 	changes := weight(len(l.Needs) + len(l.After))

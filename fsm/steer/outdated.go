@@ -62,7 +62,7 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 			// Somebody has accepted the item since the result was sent back.
 			case !s.goesBack && user.Lineage.GetAcceptedRev() > s.item.Retried.GetRev() && lineage.StandingOf(user) == lineage.Good:
 				s.hasSkipped = true
-			case r.dependents && s.goesBack && r.hasBegunWith(user, s.item.Key):
+			case r.dependents && s.goesBack && r.hasBegunWith(user, s.item):
 				r.found[key] = true
 				return user
 			// The item is neither running nor done, so it has not used the result.
@@ -80,11 +80,12 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 	return nil
 }
 
-// hasBegunWith tells whether a queued job has waited or posted children, and needs an item. It will start afresh when that is redone.
-func (r retrier) hasBegunWith(l *boardpb.Lease, need string) bool {
-	isQueued := l.State == boardpb.LeaseState_LEASE_STATE_FREE
-	hasBegun := r.x.JobWait(l.Key, "") != nil && !r.x.JobWait(l.Key, "").Retired
-	return isQueued && hasBegun && slices.Contains(l.Needs, need) && !retryLeavesParents(r.x)
+// hasBegunWith tells whether a queued job has waited or posted children since it got an item as its input. It will start afresh
+// when that item is redone.
+func (r retrier) hasBegunWith(l, input *boardpb.Lease) bool {
+	job := r.x.JobWait(l.Key, "")
+	hasBegun := job != nil && !job.Retired && l.State == boardpb.LeaseState_LEASE_STATE_FREE
+	return hasBegun && !retryLeavesParents(r.x) && r.x.StartedFrom(l, input)
 }
 
 // mends tells whether a source is going to run again. A dry run leaves an invalidated one as it is.
@@ -104,28 +105,30 @@ func (r retrier) nextUser(s *source) *boardpb.Lease {
 		if job == nil {
 			return nil
 		}
-		goesOn := job.Key == r.ownItem && r.isOwnChild(s.item)
-		if !r.found[job.Key] && !job.Cancelled && !goesOn {
+		if !r.found[job.Key] && !job.Cancelled && job.Key != r.ownItem {
 			r.found[job.Key] = true
 			return job
 		}
 	}
 }
 
-// isOwnChild tells whether an item descends from the job that sent this retry. That job steers the item, and so is not redone with
-// it. A job that has only waited for an item is redone like one that needs it.
-func (r retrier) isOwnChild(l *boardpb.Lease) bool {
-	return r.x.Awaited(r.ownItem, "", l.Key) != nil || r.x.DescendsFrom(l, r.x.Lease(r.ownItem))
+// mayRedo tells whether the caller may redo a user. A job may also take back the jobs that it works for, or a review by a child
+// would end only under an administrator's token.
+func (r retrier) mayRedo(user *boardpb.Lease) bool {
+	return (r.mayChange(user) || r.worksFor(user)) && r.inScope(user)
 }
 
-// mayRedo tells whether the caller may redo a user. A running job may also take back the jobs that it works for, or a review
-// by a child would end only under an administrator's token.
-func (r retrier) mayRedo(user *boardpb.Lease) bool {
-	worksFor := func() bool {
-		own := r.x.Lease(r.ownItem)
-		return !retryLeavesParents(r.x) && own.GetOwner() == board.Caller(r.x) && own.Pending() && r.x.DescendsFrom(own, user)
+// worksFor tells whether the caller runs the job of a descendant of an item. This retry may have stopped that job already.
+func (r retrier) worksFor(l *boardpb.Lease) bool {
+	own := r.x.Lease(r.ownItem)
+	if !own.Pending() || retryLeavesParents(r.x) {
+		return false
 	}
-	return (r.mayChange(user) || worksFor()) && r.inScope(user)
+	runner := own.Owner
+	if own.Status() != held && len(own.Previous) > 0 && own.Previous[0].Stopped {
+		runner = own.Previous[0].Owner
+	}
+	return runner == board.Caller(r.x) && r.x.DescendsFrom(own, l)
 }
 
 // isStale tells whether a trigger has posted the item user for a result of the source that was or is being sent back. It leaves
@@ -382,7 +385,7 @@ func (r retrier) redoOne(l, used *boardpb.Lease) bool {
 	if !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))
 		r.x.KeepAnswers(r.ownItem, l.Key)
-		if r.hasBegunWith(l, cause) { // its children would otherwise run, and be paid for, until the job starts afresh
+		if r.hasBegunWith(l, used) { // its children would otherwise run, and be paid for, until the job starts afresh
 			r.x.ForgetChildren(l)
 			r.x.ForgetSteps(l)
 		}

@@ -157,8 +157,8 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 		if r.from != "" {
 			r.x.RewindTo(l.Key, r.from)
 		}
-		if redoesSender := r.dependents && r.ownItem != "" && !retryLeavesParents(r.x); redoesSender && !r.isOwnChild(l) {
-			r.x.OutdateAnswersWith(r.ownItem, l) // or the job would keep its answer
+		if wasWithdrawn := l.Status() == done && lineage.OutdatedBy(l) != ""; wasWithdrawn && r.from == "" {
+			r.x.ForgetChildren(l)
 		}
 		board.Requeue(r.x, l, r.note)
 	}

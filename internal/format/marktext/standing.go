@@ -56,7 +56,7 @@ func Cause(l *boardpb.Lease) string {
 	switch standing := lineage.StandingOf(l); {
 	case standing == lineage.Invalidated:
 		return "its result was marked as wrong"
-	case standing == lineage.Moot && l.ChildOf != 0:
+	case standing == lineage.Moot && lineage.IsForgotten(l):
 		return "the job that posted it has gone back to an earlier step, or started afresh"
 	case standing == lineage.Moot:
 		return "a trigger posted it for a record that was sent back or invalidated"

@@ -106,6 +106,11 @@ func StandingOf(l *boardpb.Lease) Standing {
 	return Outdated
 }
 
+// IsForgotten tells whether an item, which may be nil, is moot because the job that posted it has gone back or started afresh.
+func IsForgotten(l *boardpb.Lease) bool {
+	return l.GetChildOf() != 0 && l.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE && l.Lineage.CauseItem == ""
+}
+
 // IsOutdated tells whether an item, which may be nil, waits to be redone or accepted. Either its result is outdated, or it is
 // unfinished and its job has saved work that is.
 func IsOutdated(l *boardpb.Lease) bool {
@@ -133,6 +138,8 @@ func CauseIsDoubtful(l *boardpb.Lease) bool {
 // its next attempt will read its sources again, so only an outdated or doubtful cause still counts for it.
 func Gaps(l *boardpb.Lease) *boardpb.InputGaps {
 	switch {
+	case IsForgotten(l) && l.Cancelled: // its mark is about no input
+		return nil
 	case l.GetState() != boardpb.LeaseState_LEASE_STATE_FREE:
 		return l.GetLineage().GetGaps()
 	case CauseIsOutdated(l.Lineage):

@@ -33,7 +33,7 @@ raftboard cancel 'claims/old-*' --reason "wrong model" --dependents`},
 				if status != done {
 					return ""
 				}
-				return a.console.Hint("to stop the children that it has left: {cancel $key --children}; an orchestrator can remove it with its result: {purge-done $key}", key)
+				return a.console.Hint("it is too late to cancel it; to stop the children that it has left: {cancel $key --children}; an orchestrator can remove it with its result: {purge-done $key}", key)
 			},
 			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
 				a.noteChildren(ctx, b, s, total, opts.Children)
