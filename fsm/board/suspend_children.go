@@ -149,7 +149,9 @@ func mayAdopt(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 // runs again, as does an identical child that another job has forgotten. In any other case the post is refused.
 func postTakenChild(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) *boardpb.Result {
 	parent, old := x.Lease(o.Fence.Key), x.Lease(item.Key)
-	if takesOver := o.AcceptIdentical && lineage.IsForgotten(old) && isIdentical(x, old, item); takesOver || mayRedoChild(x, parent, old) {
+	// The result of a forgotten child no longer counts, so the job cannot take it as it is.
+	sharesForgottenChild := o.AcceptIdentical && lineage.IsForgotten(old) && isIdentical(x, old, item)
+	if sharesForgottenChild || mayRedoChild(x, parent, old) {
 		return redoChild(x, item)
 	}
 	r := existsAlready(x, item.Key)

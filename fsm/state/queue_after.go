@@ -206,7 +206,9 @@ func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
 		// The item is pending again. Its bits were not updated meanwhile, so a match may have come and been removed unnoticed.
 		l.Unmatched &= x.neverMatched(l.After)
 	}
-	if beginsToFollow := l.Pending() && (edited || !old.Pending()); beginsToFollow && !handsOnAnyResult(x) {
+	// Only an item that begins to follow gets these bits here. Otherwise they would return after "queue finish" has cleared them.
+	beginsToFollow := l.Pending() && (edited || !old.Pending())
+	if beginsToFollow && !handsOnAnyResult(x) {
 		l.Unmatched |= x.onlyForgotten(l.After)
 	}
 	l.Awaiting, l.Unmatched = x.awaits(l)

@@ -38,7 +38,8 @@ func (b *Board) Mark(e *boardpb.Entry) *boardpb.Mark {
 
 // MarkUnknown tells whether a Mark says only that its record may rest on an invalidated one.
 func MarkUnknown(m *boardpb.Mark) bool {
-	return m.GetMore() && len(m.RestsOn) == 0 && m.Invalidation == nil && !m.Outdated
+	isKnownToBeWrong := len(m.GetRestsOn()) > 0 || m.GetInvalidation() != nil || m.GetOutdated()
+	return m.GetMore() && !isKnownToBeWrong
 }
 
 // RestsText says what a record rests on, or else that it is outdated, and names at most limit refs. It is "" if there is nothing to say.

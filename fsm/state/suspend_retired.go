@@ -140,7 +140,9 @@ func (x *Txn) eachAwaitedResult(key string, limit int, each func(ref string)) (a
 			first = x.firstResultOf(w)
 		}
 		cameTooLate := first != nil && first.Item != a.Item
-		if wasUsed := isAnswered(w) && a.ResultRef != "" && !cameTooLate; wasUsed && (!a.Withdrawn || w.Outdated) && limit > 0 {
+		wasUsed := isAnswered(w) && a.ResultRef != "" && !cameTooLate
+		isKept := a.Withdrawn && !w.Outdated // the job has withdrawn the result itself, or somebody has accepted the job since
+		if wasUsed && !isKept && limit > 0 {
 			each(a.ResultRef)
 		}
 		limit--
