@@ -39,6 +39,7 @@ type runWalk struct {
 	made     map[string]*madeValue // results by ref, and steps by value
 	attempts map[string]*madeValue // by key: what the running attempt has read
 	current  map[string]*madeValue // by key: the result of a done item
+	inputs   map[string]*madeValue // by the key of a child: what its job had read when it posted it
 	lostAt   map[string]int        // by pattern: the counter at which it last lost a result that its report awaited
 	postedAt map[string]int
 	accepted map[string]bool   // the items whose gaps somebody has accepted
@@ -84,7 +85,7 @@ func walkRuns(t *testing.T, seeds []uint64, level uint32) (seen map[string]int, 
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &runWalk{queueRig: pipelineAt(t, level, []int{0, 0, 6, 25}[seed%4], ""), dice: rand.New(rand.NewPCG(seed, 4)),
 				limit: []int{0, budget.Change, 8 * budget.Change}[seed%3], seen: seen, broken: broken,
-				made: map[string]*madeValue{}, attempts: map[string]*madeValue{}, current: map[string]*madeValue{},
+				made: map[string]*madeValue{}, attempts: map[string]*madeValue{}, current: map[string]*madeValue{}, inputs: map[string]*madeValue{},
 				lostAt: map[string]int{}, postedAt: map[string]int{}, accepted: map[string]bool{}, paid: map[string]int{}, keptBy: map[string]uint64{}}
 			w.walk()
 		})
@@ -95,7 +96,7 @@ func walkRuns(t *testing.T, seeds []uint64, level uint32) (seen map[string]int, 
 func TestAResultOfARandomRunIsGoodOnlyWhileItsInputsAre(t *testing.T) {
 	t.Parallel()
 	seen, _ := walkRuns(t, walkSeeds(t, *runWalks), MaxLevel)
-	for _, what := range []string{"outdated sum", "outdated report", "outdated parent", "outdated job", "moot", "held up", "lacks input",
+	for _, what := range []string{"outdated sum", "outdated report", "outdated parent", "outdated job", "outdated child", "moot", "held up", "lacks input",
 		"accepted", "forgot steps", "forgotten child", "resumed", "fork", "removed"} {
 		if seen[what] == 0 {
 			t.Errorf("no walk met the case %q", what)
@@ -229,6 +230,11 @@ func (w *runWalk) observe(before *state.Board) {
 		case v != nil && ev.Kind == boardpb.Kind_KIND_DELETE:
 			w.seen["removed"]++
 			delete(w.current, ev.Key)
+			for _, input := range w.inputsFrom(ev.Key) {
+				if !input.isBad(ev.Rev, false) { // a job passes a withdrawal on to its children only while it is on the board
+					input.from = nil
+				}
+			}
 			if report := reportAfter(ev.Key); b.Lease(report).Pending() {
 				w.lostAt[report] = w.next()
 			}
@@ -239,6 +245,19 @@ func (w *runWalk) observe(before *state.Board) {
 		w.checkResults(b, b.Rev())
 	}
 }
+
+// inputsFrom lists the inputs of the children that a job has posted.
+func (w *runWalk) inputsFrom(job string) (inputs []*madeValue) {
+	for key, input := range w.inputs {
+		if strings.HasPrefix(key, strings.Replace(job, "/parent/", "/child/", 1)+"-") {
+			inputs = append(inputs, input)
+		}
+	}
+	return inputs
+}
+
+// hasSource tells whether a job, which may be nil, starts afresh when another item has a new result.
+func hasSource(l *boardpb.Lease) bool { return len(l.GetNeeds())+len(l.GetAfter()) > 0 }
 
 // reportAfter is the key of the report that comes after a part, or of no item.
 func reportAfter(part string) string {
@@ -256,6 +275,8 @@ func (w *runWalk) checkResults(b *state.Board, rev uint64) {
 			run, _, _ := strings.Cut(strings.TrimPrefix(l.Key, "claims/child/"), "-")
 			w.want(b.Awaited("claims/parent/"+run, "", l.Key) == nil, outdatedForCause, "%v is moot at rev %d, and its job still has it", l, rev)
 			w.seen["forgotten child"]++
+		// A fork lacks the waits that have begun anew since, and so cannot tell which children of such a job came before them.
+		case standing == lineage.Outdated && b.Name() == "copy" && hasSource(b.Lease(l.Lineage.OutdatedJob)):
 		case standing != lineage.NoResult:
 			w.want(v.isBad(rev, false), outdatedForCause, "%v is not good at rev %d", l, rev)
 			w.seen["outdated "+stage]++
@@ -286,11 +307,12 @@ func (w *runWalk) post() {
 		gaps, w.accepted[fmt.Sprint("claims/report/", n)] = "accept_gaps: true", true
 	}
 	w.postedAt[fmt.Sprint("claims/report/", n)] = n
+	source := strings.ReplaceAll(w.oneOf("", "", `needs: "claims/part/N-a"`, `after: "claims/part/N-b"`), "N", fmt.Sprint(n))
 	w.send(true, nil, `op enqueue {items {key: "claims/part/%d-a" value: "1"} items {key: "claims/part/%[1]d-b" value: "1"}
 		items {key: "claims/sum/%[1]d" value: "1" needs: ["claims/part/%[1]d-a", "claims/part/%[1]d-b"]}
-		items {key: "claims/parent/%[1]d" value: "1"}
+		items {key: "claims/parent/%[1]d" value: "1" %[3]s}
 		items {key: "claims/mail/%[1]d" value: "1" needs: "claims/parent/%[1]d" after: "claims/sum/%[1]d"}
-		items {key: "claims/report/%[1]d" value: "1" after: "claims/part/%[1]d-*" %s}}`, n, gaps)
+		items {key: "claims/report/%[1]d" value: "1" after: "claims/part/%[1]d-*" %[2]s}}`, n, gaps, source)
 }
 
 func (w *runWalk) claim() (granted bool) {
@@ -305,6 +327,13 @@ func (w *runWalk) claim() (granted bool) {
 		}
 		if input := b.EntryAt(l.Key, l.PostedVersion); input.Triggered {
 			read(strings.TrimPrefix(input.Cites[0], "kv:"))
+			if w.accepted[l.Key] {
+				attempt.accept(b.Rev())
+			}
+		}
+		if input := w.inputs[l.Key]; input != nil {
+			attempt.reads(input)
+			w.want(!input.isBad(b.Rev(), true) || w.accepted[l.Key], startsFromGood, "%v begins with what its job made from a withdrawn result", l)
 			if w.accepted[l.Key] {
 				attempt.accept(b.Rev())
 			}
@@ -371,7 +400,11 @@ func (j jobRun) postChild(key string) bool {
 	if j.board().Awaited(j.item.Key, "", key) != nil {
 		return true
 	}
-	got := j.send(false, nil, `op enqueue {items {key: %q value: "1"} children: true fence {%s}}`, key, j.lease)
+	posted := func(*boardpb.Result) {
+		j.inputs[key] = &madeValue{from: slices.Clone(j.read.from)}
+		delete(j.accepted, key)
+	}
+	got := j.send(false, posted, `op enqueue {items {key: %q value: "1"} children: true fence {%s}}`, key, j.lease)
 	return j.goesOnAfter(got)
 }
 
@@ -422,7 +455,7 @@ func (j jobRun) step(name string) (goesOn bool) {
 		j.made[value] = &madeValue{from: slices.Clone(j.read.from)}
 		if name == "first" && strings.HasPrefix(j.item.Key, "claims/parent/") {
 			j.paid[j.item.Key]++
-			j.want(j.paid[j.item.Key] == 1, paysOnce, "%v pays again", j.item)
+			j.want(j.paid[j.item.Key] == 1 || hasSource(j.item), paysOnce, "%v pays again", j.item)
 		}
 	}, "op store_steps {%s steps {name: %q value: %q}}", j.lease, name, value).Outcome == boardpb.Outcome_OUTCOME_OK
 }
@@ -477,6 +510,9 @@ func (w *runWalk) accept(l *boardpb.Lease) {
 			w.accepted[l.Key] = w.accepted[l.Key] || l.Lineage.CauseItem != "" || l.Lineage.Withdrawn != 0
 		} else {
 			w.accepted[l.Key] = true
+		}
+		for _, input := range w.inputsFrom(l.Key) {
+			input.accept(got.Rev)
 		}
 		// The job keeps its answers and its steps, so its later runs read the same bad values.
 		w.board().JobWaits(l.Key, "", func(wait *boardpb.JobWait) bool {

@@ -225,7 +225,7 @@ func TestAStepIsToldOfTheFeedersThatItDidNotWaitFor(t *testing.T) {
 	r.must(`op queue_set {pattern: "claims/ask/1" paused: true}`)
 	grades, _ := state.ParsePattern("claims/grade/*")
 	n := board.CountFeeders(r.board(), r.board().Lease("claims/report").PostedPos, "claims/report", grades)
-	if got := r.must("claim claims/report"); !got.NeedsMarks || got.InputNotes.GetGaps().GetFeeders() != 3 || n != (lineage.FeederCounts{Later: 1, Paused: 1, Parked: 1, Stuck: 1}) {
+	if got := r.must("claim claims/report"); !got.NeedsMarks || got.InputNotes.GetGaps().GetFeeders() != 4 || n != (lineage.FeederCounts{Later: 1, Paused: 1, Parked: 1, Stuck: 1}) {
 		t.Errorf("the feeders are %+v, and the grant is %v", n, got)
 	}
 }

@@ -134,7 +134,8 @@ func TestRedoneChildrenMayChangeTheirOrderButCloseNoCycle(t *testing.T) {
 		r.postChild("claims/c1", "")
 		r.postChild("claims/c2", link+`: "claims/c1"`)
 		r.startAfresh()
-		r.refuses(boardpb.Code_CODE_BAD_REQUEST, `op enqueue {items {key: "claims/c1" value: "1" %s: "claims/c2"} children: true fence {%s}}`, link, r.leaseOfParent())
+		r.refuses(boardpb.Code_CODE_BAD_REQUEST, `op enqueue {items {key: "claims/c1" value: "1" %[1]s: "claims/c2"} items {key: "claims/c2" value: "1" %[1]s: "claims/c1"}
+			children: true fence {%s}}`, link, r.leaseOfParent())
 		r.must(`op enqueue {items {key: "claims/c2" value: "1" %[1]s: "claims/*x"} items {key: "claims/c1" value: "1" %[2]s: "claims/c2"} children: true fence {%[3]s}}`,
 			"after", link, r.leaseOfParent())
 	}
@@ -336,7 +337,9 @@ func TestAQuestionSaysWhenNoJobIsGoingToUseItsAnswer(t *testing.T) {
 	want("wait_over")
 	r.must(`op wait_for {%s name: "reminder" items: "claims/c1"}`, r.leaseOfParent())
 	want("")
-	r.startAfresh()
+	r.must(`op edit_items {items {pattern: "claims/p"} delay_ms: 0}`)
+	r.finishItem("claims/p")
+	r.settle()
 	want("no_job")
 	r.must(`op enqueue {items {key: "claims/user" value: "1" needs: "claims/c1"}}`)
 	want("")

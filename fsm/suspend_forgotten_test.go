@@ -59,10 +59,8 @@ func TestAJobThatStartsAfreshOnANewResultWithdrawsItsChildren(t *testing.T) {
 			r.outside(`op retry_items {items {pattern: "claims/source" statuses: ITEM_STATUS_DONE} dependents: %t}`, dependents)
 			r.finishItem("claims/source")
 			switch {
-			case dependents:
+			case dependents, ending == waits:
 				r.wantStatus("claims/c2", "cancelled")
-			case ending == waits:
-				r.finishItem("claims/c2")
 			default:
 				if r.board().Lease("claims/p").Status() == boardpb.ItemStatus_ITEM_STATUS_HELD {
 					r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
@@ -81,11 +79,58 @@ func TestAJobThatStartsAfreshOnANewResultWithdrawsItsChildren(t *testing.T) {
 	}
 }
 
-func TestARetryByHandLeavesTheChildrenOfAGoodResult(t *testing.T) {
+func TestEveryFreshStartForgetsTheChildren(t *testing.T) {
+	const retryQueued = `op retry_items {items {pattern: "claims/p"} forget_steps: true}`
+	for command, want := range map[string]lineage.Standing{
+		retryQueued: lineage.Moot,
+		`op edit_items {items {pattern: "claims/p"} value: "2"}`:                  lineage.Moot,
+		`op edit_items {items {pattern: "claims/p"} needs {keys: "claims/else"}}`: lineage.Moot,
+		`op edit_items {items {pattern: "claims/p"} after {keys: "claims/c*"}}`:   lineage.Good,
+		`op edit_items {items {pattern: "claims/p"} value: "1"}`:                  lineage.Good,
+		`op edit_items {items {pattern: "claims/p"} priority: 3}`:                 lineage.Good,
+	} {
+		r := withParent(t, "")
+		r.must("enqueue claims/else 1")
+		r.postChild("claims/c1", "")
+		r.postChild("claims/c2", "")
+		r.finishItem("claims/c1")
+		r.wantWait(allParts, "suspended")
+		r.outside("%s", command)
+		r.wantStanding("claims/c1", want)
+		r.wantStatus("claims/c2", map[lineage.Standing]string{lineage.Moot: "cancelled", lineage.Good: "ready"}[want])
+	}
+}
+
+func TestADoneJobKeepsItsChildrenUntilItIsRetried(t *testing.T) {
 	r := doneBetweenSteps(t)
-	r.outside(sendBack, "claims/p")
-	r.must("claim claims/p")
+	r.outside(`op edit_items {items {pattern: "claims/p"} value: "2"}`)
 	r.wantStanding("claims/c1", lineage.Good)
+	r.outside(sendBack, "claims/p")
+	r.wantStanding("claims/c1", lineage.Moot)
+}
+
+func TestAChildThatSendsItsParentBackGivesItsVerdict(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.postChild("claims/review", "")
+	r.must(`op complete {%s result: "1"}`, r.leaseOfParent())
+	r.must("claim claims/review")
+	r.must(sendBack, "claims/p")
+	r.settle()
+	r.wantStatus("claims/c1", "cancelled")
+	r.wantStatus("claims/review", "held")
+}
+
+func TestAnItemAfterAForgottenChildWaitsForItsNewResult(t *testing.T) {
+	r := withPayment(t, `needs: "claims/source"`)
+	r.postStep("claims/sum", "claims/pay/1")
+	r.outside(redoSource)
+	r.wantStatus("claims/sum", "blocked")
+	r.finishItem("claims/source")
+	r.must("claim claims/p")
+	r.postChild("claims/pay/1", "")
+	r.finishItem("claims/pay/1")
+	r.wantStatus("claims/sum", "ready")
 }
 
 func TestAPlainRetryOfAnOutdatedJobWithdrawsItsChildren(t *testing.T) {
@@ -123,6 +168,8 @@ func TestASumWaitsForTheChildrenThatReplaceForgottenOnes(t *testing.T) {
 			r.wantStatus("claims/second", "blocked")
 			r.postChild(next, "")
 			r.finishItem(next)
+			r.wantStatus("claims/sum", "blocked")
+			r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
 			r.runStep("claims/sum", 1, 0)
 			r.runStep("claims/second", 1, 0)
 		}

@@ -36,7 +36,7 @@ func TestAQuestionFiresItsTriggersOnce(t *testing.T) {
 	r.tickAfter(30_000)
 	wantPosted("[ask:3 bob:0 write:2]")
 	r.must(`op cancel_items {items {pattern: "claims/c*"}}`)
-	r.must(`op retry_items {items {pattern: "claims/c1" statuses: ITEM_STATUS_CANCELLED}}`)
+	r.must(`op retry_items {items {pattern: "claims/c2" statuses: ITEM_STATUS_CANCELLED}}`)
 	r.startAfresh()
 	r.postChild("claims/c2", ask)
 	wantPosted("[ask:5 bob:0 write:3]")

@@ -138,8 +138,12 @@ func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldParked, Reason: l.Reason,
 			Attempts: parkedAfter(x, l)}
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldBlocked,
+		r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldBlocked,
 			Got: uint64(l.Unmet), Missing: blockers(x, l, namedInText)}
+		if l.Lineage.GetHeldUpBy() != "" {
+			r.Reason = reasonHeldUp
+		}
+		return r
 	case boardpb.ItemStatus_ITEM_STATUS_READY:
 		if x.SeeksFeeder(key) { // a txn has just ended the last item that it comes after
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldBlocked}

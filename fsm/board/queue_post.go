@@ -389,6 +389,9 @@ const (
 	fieldNeededResult = "needed_result" // wrong_state: the key holds a result that unfinished items need
 )
 
+// reasonHeldUp goes with fieldBlocked if the item is blocked until somebody acts.
+const reasonHeldUp = "it rests on something that is outdated"
+
 // explainQueue words those refusals. It asks explainSuspension and explainSignal first, and passes any other answer on to explainFiles.
 func explainQueue(r *boardpb.Result) (message, hint string) {
 	if message, hint = explainSuspension(r); message != "" {
@@ -423,6 +426,8 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 	case r.Field == fieldNeeded && r.Code == boardpb.Code_CODE_WRONG_STATE:
 		return fmt.Sprintf("%s cannot be deleted while unfinished items need it: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"finish or delete those items first"
+	case r.Field == fieldBlocked && r.Reason == reasonHeldUp:
+		return r.Key + " is blocked, because " + r.Reason, "{why $key} says what to redo or accept"
 	case r.Field == fieldBlocked && r.Code == boardpb.Code_CODE_UNSPECIFIED && r.Got == 0:
 		return fmt.Sprintf("%s is blocked until these have ended: %s", r.Key, cmp.Or(strings.Join(r.Missing, ", "), "the items that it waits for")),
 			"take other work, or see how they stand: {why $key}"

@@ -37,8 +37,8 @@ func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb
 	for _, space := range spaces {
 		addCounts(out.Counts, b.Counts()[space.Number])
 	}
-	// An item can be stuck only if the board has an item that comes after others (a follower), or an outdated, parked or cancelled one.
-	mayBeStuck := b.HasFollowers() || hasOutdatedItems(b) || slices.ContainsFunc(b.Counts(), func(c *boardpb.NamespaceCounts) bool { return c.Parked+c.Cancelled > 0 })
+	// An item can be stuck only if the board has an item that comes after others (a follower), or a withdrawn, parked or cancelled one.
+	mayBeStuck := b.HasFollowers() || b.HasWithdrawnItems() || slices.ContainsFunc(b.Counts(), func(c *boardpb.NamespaceCounts) bool { return c.Parked+c.Cancelled > 0 })
 	judge := func(l *boardpb.Lease) bool {
 		var cause *boardpb.Lease
 		if mayBeStuck && !l.Cancelled {

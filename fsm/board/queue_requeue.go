@@ -53,6 +53,9 @@ func requeueOne(x *state.Txn, key string, status boardpb.ItemStatus, generation 
 	if r != nil {
 		return r
 	}
+	if l.State == done {
+		ForgetChildren(x, l)
+	}
 	Requeue(x, l, "")
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Generation: l.Generation}
 }

@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -116,7 +117,7 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 			return true
 		})
 	}
-	// The item also waits for its feeder: an item whose completion makes a trigger post more of the items that it comes after.
+	// The item also waits for its feeder: an item that will make a trigger or a job post more of the items that it comes after.
 	if feeder := f.board.Lease(l.Lineage.GetFeeder()); feeder != nil {
 		rest = append(rest, obstruction{name: feeder.Key})
 	}
@@ -125,6 +126,9 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 
 // outdatedSource returns the item whose result holds l up. It is l itself if that item is gone, as the cause of a triggered item may be.
 func outdatedSource(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
+	if l.Lineage.HeldUpBy == l.Lineage.OutdatedJob {
+		return cmp.Or(outdatedJobOf(b, l), l)
+	}
 	p, _ := state.ParsePattern(l.Lineage.HeldUpBy)
 	if source := b.Lease(l.Lineage.HeldUpBy); lineage.OutdatedBy(source) != "" {
 		return source
@@ -137,6 +141,16 @@ func outdatedSource(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
 		return source == l
 	})
 	return source
+}
+
+// outdatedJobOf returns the job from whose outdated work an item descends. It is nil if there is none, or if nobody is going to mend
+// that job, because it is cancelled or gone.
+func outdatedJobOf(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
+	job := b.Lease(l.Lineage.GetOutdatedJob())
+	if !lineage.MayBeOrigin(job, l) || job.Cancelled {
+		return nil
+	}
+	return job
 }
 
 func isPending(s boardpb.ItemStatus) bool {

@@ -75,12 +75,3 @@ func WithdrawnOf(b *state.Board, p state.Pattern) (w Withdrawn) {
 	}
 	return w
 }
-
-// hasOutdatedItems tells whether some item of the board waits to be redone or accepted.
-func hasOutdatedItems(b *state.Board) (found bool) {
-	b.OutdatedItems("", func(string) bool {
-		found = true
-		return false
-	})
-	return found
-}

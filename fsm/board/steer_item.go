@@ -72,16 +72,18 @@ func Because(ours, said string) string {
 }
 
 // EditInput stores a new input for an item that nobody holds. If value or files is nil, that part stays as it is. It returns a
-// copy of the item's record that points to the new input, for the caller to store.
-func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.AttachmentList) (*boardpb.Lease, *boardpb.Result) {
+// copy of the item's record that points to the new input, for the caller to store, and tells whether that differs from the old one.
+func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.AttachmentList) (_ *boardpb.Lease, differs bool, _ *boardpb.Result) {
 	if r := mayPost(x, l.Key); r != nil {
-		return nil, r
+		return nil, false, r
 	}
-	w, r := editedInput(x, l.Key, inputOf(x, l), value, files)
+	old := inputOf(x, l)
+	w, r := editedInput(x, l.Key, old, value, files)
 	if r != nil {
-		return nil, r
+		return nil, false, r
 	}
-	return storeInput(x, l, w)
+	next, r := storeInput(x, l, w)
+	return next, !isInput(old, w.value, w.files), r
 }
 
 // storeInput stores w as the new input of an item that nobody holds, and returns a copy of the record as EditInput does.
@@ -109,6 +111,9 @@ func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *board
 	// An item that a trigger has posted becomes an ordinary item once its value is replaced.
 	if w.copyOf == nil && next.Lineage != nil {
 		lineage.Change(next, func(v *boardpb.Lineage) { v.Event, v.CauseItem, v.CauseGeneration = 0, "", 0 })
+	}
+	if differs && next.Lineage.GetOutdatedJob() != "" { // the input no longer comes from its job's work
+		lineage.Change(next, func(v *boardpb.Lineage) { v.OutdatedJob = "" })
 	}
 	if was := next.Lineage.GetWithdrawn(); was != 0 && was != boardpb.Lineage_WITHDRAWN_RESULT && w.copyOf == nil {
 		lineage.Change(next, func(v *boardpb.Lineage) { v.Withdrawn = 0 })
@@ -185,4 +190,16 @@ func NotPoster(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
 		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: l.Key, Field: queueAdmins.name}
 	}
 	return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: l.Key, Field: fieldPoster, Holder: cmp.Or(Poster(x, l), "somebody else")}
+}
+
+// ForgetChildren runs when a caller makes a job start afresh. If a descendant of the job is that caller, as a reviewer is, it goes on
+// to give its verdict. The children that an entry of spared matches stay too.
+func ForgetChildren(x *state.Txn, job *boardpb.Lease, spared ...string) {
+	if !x.HasChildren(job) {
+		return
+	}
+	if own := OriginOfWork(x).Item; own != "" {
+		spared = append(slices.Clone(spared), strings.Clone(own))
+	}
+	x.ForgetChildren(job, spared...)
 }

@@ -11,8 +11,9 @@ const (
 	FieldNothingToAccept = "nothing_to_accept"
 	FieldNotOutdated     = "not_outdated"
 	FieldNoSuchStep      = "no_such_step"
-	FieldLostSteps       = "lost_steps"  // an item that a done job had waited for was removed
-	fieldStillLacks      = "still_lacks" // a retry would not mend what the board has parked or cancelled the item for
+	FieldLostSteps       = "lost_steps"      // an item that a done job had waited for was removed
+	FieldOutdatedOrigin  = "outdated_origin" // the job or the trigger's cause that an item comes from cannot be redone by this retry
+	fieldStillLacks      = "still_lacks"     // a retry would not mend what the board has parked or cancelled the item for
 )
 
 // explainOutdated words those refusals. It passes any other answer on to explainQueue.
@@ -23,6 +24,9 @@ func explainOutdated(r *boardpb.Result) (message, hint string) {
 			"see how it stands: {why $key}"
 	case FieldNotOutdated:
 		return r.Key + " is not outdated, or is an item that a trigger or a job replaces with another", "see how it stands: {why $key}"
+	case FieldOutdatedOrigin:
+		return r.Key + " was posted from outdated work of another item, which this retry cannot redo: it is running, parked, cancelled, gone or not yours to change",
+			"see what to do: {why $key}; or use this item as it is: {accept $key}"
 	case FieldNoSuchStep:
 		return fmt.Sprintf("the job of %s has no stored step and no answered wait of this name", r.Key),
 			"look up the name in its steps and waits, or start it afresh: {retry-afresh $key}"

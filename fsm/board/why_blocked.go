@@ -25,6 +25,8 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	switch source := l.Lineage.GetHeldUpBy(); {
 	case source == l.Key: // whyOutdated says what to do
 		return []WhyRow{{What: "blocked", About: "its job cannot go on from its saved work"}}
+	case l.Lineage.GetOutdatedJob() != "":
+		rows[0].About = "it descends from a job whose work is outdated"
 	case l.Wait != "":
 		rows = whySuspended(b, l)
 	case source != "" && b.Scope().Covers(source):
@@ -49,10 +51,12 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	// the trigger, or a pattern if the trigger has fired and still has to post. A key is shown only if the reader may see it.
 	if feeder := l.Lineage.GetFeeder(); strings.Contains(feeder, "*") {
 		rows = append(rows, WhyRow{What: "after", About: "a trigger has yet to post items of " + feeder + ", and waits for room on the board", Wording: hint.New("{trigger-list}")})
+	} else if feeder != "" && b.Scope().Reaches(feeder) && len(b.Lease(feeder).GetLineage().GetFeeds()) > 0 {
+		rows = append(rows, WhyRow{What: "after", About: feeder + " is to replace inputs that a job has forgotten", Wording: hint.New("{why $key}", feeder)})
 	} else if feeder != "" && b.Scope().Reaches(feeder) {
 		rows = append(rows, WhyRow{What: "after", About: "a trigger will post more when items such as " + feeder + " are done", Wording: hint.New("{why $key}", feeder)})
 	} else if feeder != "" {
-		rows = append(rows, WhyRow{What: "after", About: "a trigger will post more when other items are done", Wording: hint.New("{trigger-list}")})
+		rows = append(rows, WhyRow{What: "after", About: "more items will be posted when others are done", Wording: hint.New("{trigger-list}")})
 	}
 	if cause := newStuckFinder(b).cause(l); cause != nil {
 		rows = append(rows, whyStuck(b, cause))
@@ -120,19 +124,32 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 	switch {
 	case !b.Scope().Reaches(cause.Key):
 		return WhyRow{What: "stuck", About: "it cannot run until somebody acts on another item" + beyondScope}
+	case lineage.IsOutdated(cause) && cause.Lineage.OutdatedJob != "" && outdatedJobOf(b, cause) == nil:
+		return WhyRow{What: "stuck", About: "it cannot run while " + cause.Key + " is outdated, whose job is cancelled or gone", Wording: hint.New("{why $key}", cause.Key)}
 	case lineage.IsOutdated(cause):
 		return WhyRow{What: "stuck", About: "it cannot run while " + cause.Key + " is outdated; accept that as it is, or redo it",
 			Wording: hint.New("{retry-outdated $key}", cause.Key)}
 	case marktext.LacksInput(cause):
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked for lack of input",
 			Wording: hint.New("{why $key}", cause.Key)}
+	case lineage.IsForgotten(cause):
+		return WhyRow{What: "stuck", About: "it cannot run until a job posts " + cause.Key + " again, which it has forgotten; or use that child as it is",
+			Wording: hint.New("{accept $key}", cause.Key)}
 	case cause.Cancelled:
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is cancelled",
 			Wording: hint.New("{retry-cancelled $key}", cause.Key)}
 	case cause.State == parked:
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked", Wording: hint.New("{retry $key}", cause.Key)}
+	case cause.Lineage.GetHeldUpBy() != "":
+		return WhyRow{What: "stuck", About: cause.Key + " was posted from outdated work of an item that is cancelled or gone; cancel it, or let it run as it is",
+			Wording: hint.New("{accept $key}", cause.Key)}
+	case lineage.OutdatedBy(cause) != "" && cause.State != free:
+		return WhyRow{What: "stuck", About: "it cannot run, because the work of " + cause.Key + " no longer stands", Wording: hint.New("{why $key}", cause.Key)}
 	}
 	entry := unmatchedPattern(b, cause)
+	if entry == "" {
+		return WhyRow{What: "stuck", About: "it cannot run until somebody acts on " + cause.Key, Wording: hint.New("{why $key}", cause.Key)}
+	}
 	return WhyRow{What: "stuck", About: fmt.Sprintf("%s waits for a first item of %s; post one, or say that none will come", cause.Key, entry),
 		Wording: hint.New("{queue-finish $pattern}", entry)}
 }

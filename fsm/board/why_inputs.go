@@ -77,6 +77,18 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) []WhyRow {
 	case row.What == "": // the attempt that has the outdated input has not completed the item
 		row.What, row.About = marktext.WordOutdated, marktext.Outdated(source)
 	case standing == lineage.Moot:
+	case outdatedJobOf(b, l) != nil && b.Scope().Reaches(l.Lineage.OutdatedJob):
+		row.About += "; it follows when you mend that job"
+		row.Wording = hint.New("{why $key}", l.Lineage.OutdatedJob)
+	case lineage.MayBeOrigin(b.Lease(l.Lineage.OutdatedJob), l) && b.Scope().Reaches(l.Lineage.OutdatedJob):
+		row.About += "; accept it as it is, or bring back that job, which is cancelled"
+		row.Wording = hint.New("{retry-cancelled $key}", l.Lineage.OutdatedJob)
+	case l.Lineage.OutdatedJob != "":
+		row.About += "; that job is gone or beyond this token, so you can only use the result as it is"
+		row.Wording = hint.New("{accept $key}", l.Key)
+	case l.Lineage.GetBeganEarly():
+		row.About += "; accept it as it is, or redo it; next time, name that job in its after, or let it accept gaps"
+		row.Wording = hint.New("{retry-outdated $key}", l.Key)
 	case standing == lineage.Invalidated, !b.AtLevel(state.Level7):
 		row.Wording = hint.New("{retry-done $key}", l.Key)
 	case b.JobWait(l.Key, "").GetLost():

@@ -1409,6 +1409,8 @@ const (
 	FollowUp_KIND_START       FollowUp_Kind = 20 // park, cancel or rewind an item whose inputs do not let it start
 	FollowUp_KIND_HAND_UP     FollowUp_Kind = 21 // give the children of an item that was removed to its parent
 	FollowUp_KIND_UPGRADE     FollowUp_Kind = 22 // hold up what comes from the results that were withdrawn below feature level 7
+	FollowUp_KIND_CHILDREN    FollowUp_Kind = 23 // make the marks of a job's children agree with whether its work is outdated
+	FollowUp_KIND_EARLY       FollowUp_Kind = 24 // outdate the items after a pattern that began before a job had posted all its children
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1437,6 +1439,8 @@ var (
 		20: "KIND_START",
 		21: "KIND_HAND_UP",
 		22: "KIND_UPGRADE",
+		23: "KIND_CHILDREN",
+		24: "KIND_EARLY",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1462,6 +1466,8 @@ var (
 		"KIND_START":       20,
 		"KIND_HAND_UP":     21,
 		"KIND_UPGRADE":     22,
+		"KIND_CHILDREN":    23,
+		"KIND_EARLY":       24,
 	}
 )
 
@@ -12696,9 +12702,14 @@ type Lineage struct {
 	AcceptedRev uint64 `protobuf:"varint,19,opt,name=accepted_rev,json=acceptedRev,proto3" json:"accepted_rev,omitempty"` // at which somebody accepted its outdated result or the gaps in its input
 	// Its nearest ancestor among the jobs that post children is the item whose key has this sum (see Lease.child_of), unless that
 	// item was posted after parent_pos.
-	ParentPos     uint64 `protobuf:"varint,20,opt,name=parent_pos,json=parentPos,proto3" json:"parent_pos,omitempty"`
-	ParentSum     uint64 `protobuf:"varint,21,opt,name=parent_sum,json=parentSum,proto3" json:"parent_sum,omitempty"`
-	SentCauseBack bool   `protobuf:"varint,22,opt,name=sent_cause_back,json=sentCauseBack,proto3" json:"sent_cause_back,omitempty"` // its own job has sent back the result that the trigger posted it for
+	ParentPos     uint64   `protobuf:"varint,20,opt,name=parent_pos,json=parentPos,proto3" json:"parent_pos,omitempty"`
+	ParentSum     uint64   `protobuf:"varint,21,opt,name=parent_sum,json=parentSum,proto3" json:"parent_sum,omitempty"`
+	SentCauseBack bool     `protobuf:"varint,22,opt,name=sent_cause_back,json=sentCauseBack,proto3" json:"sent_cause_back,omitempty"` // its own job has sent back the result that the trigger posted it for
+	OutdatedJob   string   `protobuf:"bytes,23,opt,name=outdated_job,json=outdatedJob,proto3" json:"outdated_job,omitempty"`          // it descends from this item, whose job has posted it or its ancestor from outdated work
+	HasChildren   bool     `protobuf:"varint,24,opt,name=has_children,json=hasChildren,proto3" json:"has_children,omitempty"`         // kept only for a parked or cancelled item that has after
+	Feeds         []string `protobuf:"bytes,25,rep,name=feeds,proto3" json:"feeds,omitempty"`                                         // it is to replace forgotten children, so the items that come after these patterns wait for it
+	FeedsDepth    uint32   `protobuf:"varint,26,opt,name=feeds_depth,json=feedsDepth,proto3" json:"feeds_depth,omitempty"`            // and for so many generations of its children and triggered items
+	BeganEarly    bool     `protobuf:"varint,27,opt,name=began_early,json=beganEarly,proto3" json:"began_early,omitempty"`            // it is outdated, because a job has added children to a pattern of its after since it began
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12883,6 +12894,41 @@ func (x *Lineage) GetParentSum() uint64 {
 func (x *Lineage) GetSentCauseBack() bool {
 	if x != nil {
 		return x.SentCauseBack
+	}
+	return false
+}
+
+func (x *Lineage) GetOutdatedJob() string {
+	if x != nil {
+		return x.OutdatedJob
+	}
+	return ""
+}
+
+func (x *Lineage) GetHasChildren() bool {
+	if x != nil {
+		return x.HasChildren
+	}
+	return false
+}
+
+func (x *Lineage) GetFeeds() []string {
+	if x != nil {
+		return x.Feeds
+	}
+	return nil
+}
+
+func (x *Lineage) GetFeedsDepth() uint32 {
+	if x != nil {
+		return x.FeedsDepth
+	}
+	return 0
+}
+
+func (x *Lineage) GetBeganEarly() bool {
+	if x != nil {
+		return x.BeganEarly
 	}
 	return false
 }
@@ -15092,7 +15138,7 @@ type FollowUp struct {
 	From       string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`                                // the key to go on with
 	Edges      []string               `protobuf:"bytes,4,rep,name=edges,proto3" json:"edges,omitempty"`                              // unmet: pairs of from and below of the dependents that are out of date; the last may be open
 	Matched    bool                   `protobuf:"varint,5,opt,name=matched,proto3" json:"matched,omitempty"`                         // followers: they no longer wait for a first match
-	Needs      []string               `protobuf:"bytes,6,rep,name=needs,proto3" json:"needs,omitempty"`                              // unlink
+	Needs      []string               `protobuf:"bytes,6,rep,name=needs,proto3" json:"needs,omitempty"`                              // unlink. cancel: the keys and patterns that it spares
 	PostedPos  uint64                 `protobuf:"varint,7,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`    // unlink, lost, and job_waits from feature level 7: the item's place in the order of posting
 	RemovedPos uint64                 `protobuf:"varint,8,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // lost: the next such place when it was removed
 	Command    *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                          // steering: the next step
@@ -19607,7 +19653,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
 	"\rsince_wall_ms\x18\x02 \x01(\x03R\vsinceWallMs\x12\x1a\n" +
-	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xf5\x06\n" +
+	"\breviewer\x18\x03 \x01(\tR\breviewer\"\x93\b\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -19638,7 +19684,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"parent_pos\x18\x14 \x01(\x04R\tparentPos\x12\x1d\n" +
 	"\n" +
 	"parent_sum\x18\x15 \x01(\x04R\tparentSum\x12&\n" +
-	"\x0fsent_cause_back\x18\x16 \x01(\bR\rsentCauseBack\"f\n" +
+	"\x0fsent_cause_back\x18\x16 \x01(\bR\rsentCauseBack\x12!\n" +
+	"\foutdated_job\x18\x17 \x01(\tR\voutdatedJob\x12!\n" +
+	"\fhas_children\x18\x18 \x01(\bR\vhasChildren\x12\x14\n" +
+	"\x05feeds\x18\x19 \x03(\tR\x05feeds\x12\x1f\n" +
+	"\vfeeds_depth\x18\x1a \x01(\rR\n" +
+	"feedsDepth\x12\x1f\n" +
+	"\vbegan_early\x18\x1b \x01(\bR\n" +
+	"beganEarly\"f\n" +
 	"\tWithdrawn\x12\x19\n" +
 	"\x15WITHDRAWN_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fWITHDRAWN_CAUSE\x10\x01\x12\x13\n" +
@@ -19890,7 +19943,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"unfinished\x18\a \x01(\x04R\n" +
 	"unfinished\x12\x1f\n" +
 	"\vremoved_pos\x18\b \x01(\x04R\n" +
-	"removedPos\"\xb2\b\n" +
+	"removedPos\"\xd5\b\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -19921,7 +19974,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"parent_sum\x18\x14 \x01(\x04R\tparentSum\x12\x1d\n" +
 	"\n" +
-	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\xa1\x03\n" +
+	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\xc4\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -19950,7 +20003,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"KIND_START\x10\x14\x12\x10\n" +
 	"\fKIND_HAND_UP\x10\x15\x12\x10\n" +
-	"\fKIND_UPGRADE\x10\x16\"\x9a\x01\n" +
+	"\fKIND_UPGRADE\x10\x16\x12\x11\n" +
+	"\rKIND_CHILDREN\x10\x17\x12\x0e\n" +
+	"\n" +
+	"KIND_EARLY\x10\x18\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +

@@ -358,17 +358,19 @@ type JobWait struct {
 	AnsweredPos uint64 `protobuf:"varint,33,opt,name=answered_pos,json=answeredPos,proto3" json:"answered_pos,omitempty"` // the place in the order of posting at which the job first got the answer
 	Outdated    bool   `protobuf:"varint,34,opt,name=outdated,proto3" json:"outdated,omitempty"`                          // the job has got a result from it that was withdrawn since
 	// In the record without a name.
-	WorkPos        uint64   `protobuf:"varint,35,opt,name=work_pos,json=workPos,proto3" json:"work_pos,omitempty"`         // the answered_pos of the newest answer after which the job has stored a step or posted a child
-	OutdatedBy     string   `protobuf:"bytes,36,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"` // an item whose result has made a wait outdated
-	Redo           bool     `protobuf:"varint,37,opt,name=redo,proto3" json:"redo,omitempty"`                              // somebody has asked that the job go back to its first outdated wait
-	Retired        bool     `protobuf:"varint,38,opt,name=retired,proto3" json:"retired,omitempty"`                        // the job is done, and keeps its steps and waits only in case it is redone
-	Spoiled        bool     `protobuf:"varint,39,opt,name=spoiled,proto3" json:"spoiled,omitempty"`                        // it cannot go on from its steps, because they may rest on an invalidated record
-	Lost           bool     `protobuf:"varint,40,opt,name=lost,proto3" json:"lost,omitempty"`                              // it is done, and an item that it had waited for was removed, so its steps are gone
-	Forgotten      []string `protobuf:"bytes,41,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                     // the first few steps that it has forgotten when it last went back
-	ForgottenCount uint64   `protobuf:"varint,42,opt,name=forgotten_count,json=forgottenCount,proto3" json:"forgotten_count,omitempty"`
-	Any            bool     `protobuf:"varint,43,opt,name=any,proto3" json:"any,omitempty"` // as in WaitFor
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	WorkPos           uint64   `protobuf:"varint,35,opt,name=work_pos,json=workPos,proto3" json:"work_pos,omitempty"`         // the answered_pos of the newest answer after which the job has stored a step or posted a child
+	OutdatedBy        string   `protobuf:"bytes,36,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"` // an item whose result has made a wait outdated
+	Redo              bool     `protobuf:"varint,37,opt,name=redo,proto3" json:"redo,omitempty"`                              // somebody has asked that the job go back to its first outdated wait
+	Retired           bool     `protobuf:"varint,38,opt,name=retired,proto3" json:"retired,omitempty"`                        // the job is done, and keeps its steps and waits only in case it is redone
+	Spoiled           bool     `protobuf:"varint,39,opt,name=spoiled,proto3" json:"spoiled,omitempty"`                        // it cannot go on from its steps, because they may rest on an invalidated record
+	Lost              bool     `protobuf:"varint,40,opt,name=lost,proto3" json:"lost,omitempty"`                              // it is done, and an item that it had waited for was removed, so its steps are gone
+	Forgotten         []string `protobuf:"bytes,41,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                     // the first few steps that it has forgotten when it last went back
+	ForgottenCount    uint64   `protobuf:"varint,42,opt,name=forgotten_count,json=forgottenCount,proto3" json:"forgotten_count,omitempty"`
+	InputWithdrawnRev uint64   `protobuf:"varint,44,opt,name=input_withdrawn_rev,json=inputWithdrawnRev,proto3" json:"input_withdrawn_rev,omitempty"` // at which an input of a job with children was withdrawn, so that all its work is outdated
+	HasOlderChild     bool     `protobuf:"varint,45,opt,name=has_older_child,json=hasOlderChild,proto3" json:"has_older_child,omitempty"`             // since an answer, it has made an item its child that was posted before that answer
+	Any               bool     `protobuf:"varint,43,opt,name=any,proto3" json:"any,omitempty"`                                                        // as in WaitFor
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *JobWait) Reset() {
@@ -681,6 +683,20 @@ func (x *JobWait) GetForgottenCount() uint64 {
 	return 0
 }
 
+func (x *JobWait) GetInputWithdrawnRev() uint64 {
+	if x != nil {
+		return x.InputWithdrawnRev
+	}
+	return 0
+}
+
+func (x *JobWait) GetHasOlderChild() bool {
+	if x != nil {
+		return x.HasOlderChild
+	}
+	return false
+}
+
 func (x *JobWait) GetAny() bool {
 	if x != nil {
 		return x.Any
@@ -988,7 +1004,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
-	"\x04step\x18\x04 \x01(\tR\x04step\"\x80\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\xd8\n" +
 	"\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
@@ -1041,7 +1057,9 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\aspoiled\x18' \x01(\bR\aspoiled\x12\x12\n" +
 	"\x04lost\x18( \x01(\bR\x04lost\x12\x1c\n" +
 	"\tforgotten\x18) \x03(\tR\tforgotten\x12'\n" +
-	"\x0fforgotten_count\x18* \x01(\x04R\x0eforgottenCount\x12\x10\n" +
+	"\x0fforgotten_count\x18* \x01(\x04R\x0eforgottenCount\x12.\n" +
+	"\x13input_withdrawn_rev\x18, \x01(\x04R\x11inputWithdrawnRev\x12&\n" +
+	"\x0fhas_older_child\x18- \x01(\bR\rhasOlderChild\x12\x10\n" +
 	"\x03any\x18+ \x01(\bR\x03any\"V\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x13\n" +

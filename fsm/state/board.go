@@ -93,9 +93,11 @@ type board struct {
 	lineage       lineageIndex
 	suspend       suspendIndex
 	family        *stringMap // the children of jobs (see lineage_family.go)
+	adopted       int        // how many of them a job has only taken over
 	neededBy      links
-	onceNeededBy  links // the same for dependents that are done or cancelled
-	doneFollowers links // from the entries of after to the done items that have them
+	onceNeededBy  links      // the same for dependents that are done or cancelled
+	wide          *wideIndex // what those two leave out (see queue_needs_index.go)
+	doneFollowers links      // from the entries of after to the done items that have them
 	followers     links
 	locks         links           // on paths: by holder, then loop NUL item NUL key
 	sentBack      links           // by worker, then rev and key

@@ -69,6 +69,9 @@ func (c *stringMap) Delete(key string) (string, bool) {
 func (c *stringMap) Set(key string, v string) (string, bool) {
 	return (*btree.Map[string, string])(c).Set(key, v)
 }
+func (c *stringMap) Descend(from string, each func(string, string) bool) {
+	(*btree.Map[string, string])(c).Descend(from, each)
+}
 func (c *stringMap) Ascend(from string, each func(string, string) bool) {
 	(*btree.Map[string, string])(c).Ascend(from, each)
 }

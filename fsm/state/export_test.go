@@ -45,7 +45,7 @@ func (s *State) Derived() []string {
 			put("after %s %v, %d followers, missing %t", entry, g.counts, g.followers, made)
 		})
 		b.followers.pairs.Scan(func(pair string) bool { put("follower %q", pair); return true })
-		b.neededBy.pairs.Scan(func(pair string) bool { put("dependent %q", pair); return true })
+		b.eachActiveNeed(func(need, key string) { put("dependent %q %q", need, key) })
 		b.endedLoops.Scan(func(at string) bool { put("ended loop %q", at); return true })
 		b.loopsByName.pairs.Scan(func(pair string) bool { put("loop by name %q", pair); return true })
 		b.workers.pairs.Scan(func(pair string) bool { put("worker %q", pair); return true })

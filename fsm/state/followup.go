@@ -193,6 +193,10 @@ func (x *Txn) AdvanceFollowUps() {
 		x.advanceUpgrade(first)
 	case startLeft:
 		x.advanceStart(first)
+	case childrenLeft:
+		x.advanceChildren(first)
+	case earlyLeft:
+		x.advanceEarly(first)
 	default:
 		x.advanceTogether(advancing)
 	}
@@ -253,7 +257,7 @@ func (x *Txn) changeRev() uint64 {
 
 // walkKeys walks an index whose elements are pairs of the form head + "\x00" + key. It calls each for the keys of one head,
 // starting at from. It returns the first key for which each returned false, or "" if it reached the end.
-func (x *Txn) walkKeys(pairs *stringSet, head, from string, each func(key string) bool) (next string) {
+func (x *Txn) walkKeys(pairs pairIndex, head, from string, each func(key string) bool) (next string) {
 	prefix := head + "\x00"
 	pairs.Ascend(prefix+from, func(pair string) bool {
 		key, found := strings.CutPrefix(pair, prefix)
@@ -337,9 +341,10 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		isOfItems := f.Kind > steeringLeft && f.Kind <= upgradeLeft && f.Kind != triggersLeft
+		isOfItems := f.Kind > steeringLeft && f.Kind <= earlyLeft && f.Kind != triggersLeft
 		hasSoundKey := why == "" || isKindAboveLevel4(f.Kind)
-		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || f.Kind == gatherLeft)
+		mayListMore := f.Kind == gatherLeft || f.Kind == cancelLeft
+		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || mayListMore)
 		isSoundForItems := isOfItems && hasSoundKey && hasSoundLists
 		isSoundForTriggers := f.Kind == triggersLeft && f.Key == ""
 		isSoundForSteering := f.Kind == steeringLeft && f.Key == "" && f.Command != nil

@@ -134,7 +134,7 @@ func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 		l := x.Lease(key)
 		x.s.budget.Spend(changePrice(l))
 		x.updateFollower(l, unmatchedWithout(l, f.Key, f.Matched))
-		// With Recheck, each follower also looks for a feeder: an item that may yet make a trigger post into the pattern.
+		// With Recheck, each follower also looks for a feeder: an item that may yet make a trigger or a job post into the pattern.
 		if f.Recheck {
 			x.seekFeeder(key)
 		}

@@ -50,7 +50,7 @@ func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 	if len(edges) > 0 {
 		inRange := func(key string) bool { return key != "" && (len(edges) == 1 || key < edges[1]) }
 		// The range's start moves on to the first dependent that was not corrected, or becomes "" if no dependent is left.
-		edges[0] = x.walkKeys(&x.b.neededBy.pairs, f.Key, edges[0], func(key string) bool {
+		edges[0] = x.walkKeys(x.b.activeDependents(), f.Key, edges[0], func(key string) bool {
 			if !inRange(key) || !changed.takes(key) {
 				return false
 			}
@@ -98,14 +98,14 @@ func (x *Txn) noteLost(old *boardpb.Lease) {
 	if !wasUnfinished || !x.AtLevel(Level4) || x.followUp(lostLeft, old.Key) != nil {
 		return
 	}
-	// onceNeededBy has the done and cancelled dependents. neededBy has the others, which this Txn may have just ended.
-	if x.b.onceNeededBy.has(old.Key) || x.b.neededBy.has(old.Key) {
+	// This Txn may have just ended one of the active dependents.
+	if hasHead(x.b.endedDependents(), old.Key) || hasHead(x.b.activeDependents(), old.Key) {
 		x.putFollowUp(&boardpb.FollowUp{Kind: lostLeft, Key: old.Key, PostedPos: old.PostedPos, RemovedPos: x.NextQueuePos()})
 	}
 }
 
 func (x *Txn) advanceLost(f *boardpb.FollowUp, changed *leaseEdits) {
-	x.resumeAt(f, x.walkKeys(&x.b.onceNeededBy.pairs, f.Key, f.From, func(key string) bool {
+	x.resumeAt(f, x.walkKeys(x.b.endedDependents(), f.Key, f.From, func(key string) bool {
 		if !changed.takes(key) {
 			return false
 		}

@@ -20,6 +20,7 @@ type lineageIndex struct {
 	firings   links          // from an item, and from the ref of a cause, to its firings (see trigger_firing.go)
 	owed      totals         // how many items triggers owe, by the prefix of their keys
 	feeders   links          // from a feeder (see lineage_feeders.go) to the followers that wait for it
+	feeding   *stringSet     // the jobs that are to replace forgotten children (see lineage_feeder_jobs.go); nil if there is none
 	outdated  links          // has the outdated items as heads, without keys
 	unmatched followerCounts // pending followers that wait for a pattern's first item, by pattern
 	held      followerCounts // followers that run, by pattern
@@ -68,7 +69,11 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 		return
 	}
 	forgetVerdicts(old, l)
+	if cause := l.Lineage.GetCauseItem(); cause != "" && old.GetLineage().GetCauseItem() == "" && !handsOnAnyResult(x) {
+		x.inheritFeeds(l, x.Lease(cause))
+	}
 	x.outdateWorkOnOldInputs(old, l)
+	x.noteChildren(l)
 	// Only a pending follower waits for a feeder.
 	if l.Lineage.GetFeeder() != "" && len(activeAfter(l)) == 0 {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.Feeder = "" })
@@ -105,6 +110,12 @@ func forgetVerdicts(old, l *boardpb.Lease) {
 			}
 		})
 	}
+	if leavesResult && len(v.GetFeeds()) > 0 {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.Feeds, v.FeedsDepth = nil, 0 })
+	}
+	if v.GetBeganEarly() && (lineage.OutdatedBy(l) == "" || !hasRun(l)) {
+		lineage.Change(l, func(v *boardpb.Lineage) { v.BeganEarly = false })
+	}
 	if v.GetLacksInput() && l.Status() != boardpb.ItemStatus_ITEM_STATUS_PARKED {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.LacksInput = false })
 	}
@@ -126,7 +137,9 @@ func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
 		x.recheckUsers(l.Key)
 	}
 	x.forgetChildrenOfMoot(old, l)
-	if x.HasTriggers() || x.b.firingBytes > 0 {
+	x.tellChildren(old, l)
+	x.followFeedingJobs(old, l)
+	if x.HasTriggers() || x.b.firingBytes > 0 || x.b.lineage.feeding != nil {
 		x.followFeeders(old, l)
 	}
 }
@@ -184,12 +197,13 @@ func (b *board) followLineage(key string, old, l *boardpb.Lease) {
 	}
 	b.lineage.triggered.move(key, old.GetLineage().GetCauseItem(), l.GetLineage().GetCauseItem())
 	b.lineage.feeders.move(key, old.GetLineage().GetFeeder(), l.GetLineage().GetFeeder())
+	b.lineage.followFeeding(old, l)
 	if was, is := lineage.IsOutdated(old), lineage.IsOutdated(l); is && !was {
 		b.lineage.outdated.add(key, "")
 	} else if was && !is {
 		b.lineage.outdated.remove(key, "")
 	}
-	if was, is := isMootOrInvalidated(old), isMootOrInvalidated(l); is && !was {
+	if was, is := isWithdrawnOtherwise(old), isWithdrawnOtherwise(l); is && !was {
 		b.lineage.outdated.add(key, notToBeRedone)
 	} else if was && !is {
 		b.lineage.outdated.remove(key, notToBeRedone)
@@ -225,12 +239,13 @@ func (b *Board) OutdatedItems(prefix string, each func(key string) bool) {
 	eachPair(treesOf(b).outdated, prefix, func(key, kind string) bool { return kind == notToBeRedone || each(key) })
 }
 
-// notToBeRedone marks the moot and invalidated items in the index of outdated ones. Only WithdrawnItems lists them.
+// notToBeRedone marks the moot, invalidated and held-up items in the index of outdated ones. Only WithdrawnItems lists them.
 const notToBeRedone = "-"
 
-func isMootOrInvalidated(l *boardpb.Lease) bool {
-	withdrawn := l.GetLineage().GetWithdrawn()
-	return withdrawn == boardpb.Lineage_WITHDRAWN_CAUSE || withdrawn == boardpb.Lineage_WITHDRAWN_RESULT
+func isWithdrawnOtherwise(l *boardpb.Lease) bool {
+	v := l.GetLineage()
+	hasOutdatedOrigin := v.GetHeldUpBy() != "" && lineage.OutdatedOrigin(l) != "" // that origin may be gone
+	return v.GetWithdrawn() == causeWithdrawn || v.GetWithdrawn() == resultWithdrawn || hasOutdatedOrigin
 }
 
 // ItemsOf calls each for the items that a source stands for, in the order of their keys, starting at from. user is the item that

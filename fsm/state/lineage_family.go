@@ -62,6 +62,12 @@ func (b *board) families() *stringMap {
 // followFamily updates the index after a committed change of an item. Either state may be nil.
 func (b *board) followFamily(key string, old, l *boardpb.Lease) {
 	was, is := old.GetChildOf() != 0, l.GetChildOf() != 0
+	if old.GetChildOf() == leaseinfo.Adopted {
+		b.adopted--
+	}
+	if l.GetChildOf() == leaseinfo.Adopted {
+		b.adopted++
+	}
 	if was && is && old.PostedPos == l.PostedPos && parentLinkOf(old) == parentLinkOf(l) {
 		return
 	}
@@ -122,22 +128,34 @@ func (x *Txn) eachLinked(parent parentLink, from string, each func(key string) b
 	})
 }
 
-// NextChild returns the child of parent that follows the child behind, or its first if behind is nil. It returns nil after the last.
+// NextChildren lists the keys of up to limit children of parent: those that follow the child behind, or its first if behind is nil.
 // The links that this Txn has made do not show.
-func (x *Txn) NextChild(parent, behind *boardpb.Lease) (next *boardpb.Lease) {
+func (x *Txn) NextChildren(parent, behind *boardpb.Lease, limit int) (keys []string) {
+	if parent.Generation == 0 { // its job has never run
+		return nil
+	}
 	from := ""
 	if behind != nil {
 		from = entryByParent(parentLinkOf(behind), behind.PostedPos+1)
 	}
 	x.eachLinked(linkTo(parent), from, func(key string) bool {
-		next = x.Lease(key)
-		return false
+		keys = append(keys, key)
+		return len(keys) < limit
 	})
-	return next
+	return keys
 }
 
-// NextMarkedChild is like NextChild, but goes by the marks of a job. Those include the children that another job has posted since.
-func (x *Txn) NextMarkedChild(job, behind *boardpb.Lease) (next *boardpb.Lease) {
+// HasChildren tells whether an item had children before this Txn. Below feature level 7, no rule asks.
+func (x *Txn) HasChildren(l *boardpb.Lease) bool {
+	return x.b.family != nil && !handsOnAnyResult(x) && len(x.NextChildren(l, nil, 1)) > 0
+}
+
+// NextSharedChild returns the child of a job that follows the child behind, which may be nil. It goes by the job's marks, and so
+// finds the children that another job has taken over since. It may return others too.
+func (x *Txn) NextSharedChild(job, behind *boardpb.Lease) (next *boardpb.Lease) {
+	if x.b.adopted == 0 {
+		return nil
+	}
 	x.eachAwaited(job.Key, "", "", behind.GetKey()+"\x00", func(mark *boardpb.Awaited) bool {
 		if x.dropsWaitsOf(job.Key, mark.Generation) {
 			return false
@@ -152,7 +170,7 @@ func (x *Txn) NextMarkedChild(job, behind *boardpb.Lease) (next *boardpb.Lease) 
 
 // LinkChild makes parent the parent of an item, and tells whether it could. An ancestor of parent keeps the link that it has.
 func (x *Txn) LinkChild(parent, child *boardpb.Lease) bool {
-	closesCircle := x.NextChild(child, nil) != nil && x.DescendsFrom(parent, child)
+	closesCircle := x.HasChildren(child) && x.DescendsFrom(parent, child)
 	if closesCircle {
 		// Store the link, because one of feature level 6 would be lost when the item is marked as taken over.
 		x.setParentLink(child, parentLinkOf(child))

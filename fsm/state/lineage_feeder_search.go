@@ -11,7 +11,8 @@ import (
 )
 
 // A follower is an item that comes after a pattern. A feeder is an unfinished item whose completion makes triggers post an item
-// of that pattern (see lineage_feeders.go). This file searches for a feeder that a follower must wait for. The search passes over
+// of that pattern (see lineage_feeders.go), or a job that replaces its children (lineage_feeder_jobs.go).
+// This file searches for a feeder that a follower must wait for. The search passes over
 // a feeder that is stuck, which means that it waits for something that will not come by itself.
 
 // maxStuckWork bounds the work of finding out whether a blocked feeder is stuck. Beyond that bound, the follower waits for the
@@ -33,6 +34,9 @@ type feederSearch struct {
 	inVain    map[obstacle]bool // caches the answers of waitsInVain
 	scanned   int               // the keys that scan has looked at
 	stuckWork int               // the work that has gone into finding out whether feeders are stuck
+
+	waiters     map[string]bool // the items that wait for the follower; nil until mayWaitForFollower needs them
+	waitersSeen int
 }
 
 // obstacle is an item or a pattern that a feeder waits for.
@@ -68,6 +72,9 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 		}
 	})
 	pass, from := f.Pass, f.From
+	if isAtStart := pass == 0 && from == ""; isAtStart && found == "" {
+		found = s.feedingJob()
+	}
 	if found == "" && pass == 0 {
 		// If pass 0 ends without a feeder, pass 1 follows, unless the follower has to wait in any case.
 		found, next = s.scan(cmp.Or(from, follower.Lineage.GetFeeder()))
@@ -168,7 +175,7 @@ func (s *feederSearch) scan(from string) (found, next string) {
 func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 	status := stored.status()
 	hasEnded := status == boardpb.ItemStatus_ITEM_STATUS_DONE || status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED
-	if hasEnded || key == s.follower.Key || !slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Match(key) }) {
+	if hasEnded || key == s.follower.Key || !s.feedsTrigger(key) {
 		return false
 	}
 	s.x.s.budget.Spend(2 * budget.Read)
@@ -182,14 +189,24 @@ func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 	if !l.Posted || isPeer || lineage.RootPos(l) >= max(s.follower.PostedPos, s.follower.Lineage.GetAfterPos()) {
 		return false
 	}
-	canRun := isHeld(l)
-	if !canRun && l.Pending() {
-		canRun = !s.x.HoldOn(key).Stops() && !s.waitsInVain(obstacle{name: key})
-	}
+	canRun := s.canRun(l)
 	if !canRun {
 		s.passedOver++
 	}
 	return canRun
+}
+
+func (s *feederSearch) feedsTrigger(key string) bool {
+	return slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Match(key) })
+}
+
+// canRun tells whether a feeder will end without somebody's help. A pause does not stop one that is running.
+func (s *feederSearch) canRun(l *boardpb.Lease) bool {
+	if isHeld(l) {
+		return true
+	}
+	mayBeGranted := l.Pending() && !s.x.HoldOn(l.Key).Stops()
+	return mayBeGranted && !s.waitsInVain(obstacle{name: l.Key})
 }
 
 // waitsInVain tells whether an obstacle stays until somebody acts, or until the follower has run.
@@ -235,7 +252,9 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 	s.spend(budget.Read * (1 + len(l.Needs) + len(l.After)))
 	// The item is blocked. It waits in vain if its job waits for the follower, if one of its patterns has no item and none is to
 	// come, or if one of its sources or its own feeder waits in vain.
-	inVain = l.Wait != "" && s.x.Awaited(l.Key, l.Wait, s.follower.Key) != nil
+	if l.Wait != "" {
+		inVain = s.x.Awaited(l.Key, l.Wait, s.follower.Key) != nil || !handsOnAnyResult(s.x) && s.isKnownWaiter(l)
+	}
 	feeder := l.Lineage.GetFeeder()
 	Patterns(l.After, func(entry string, bit uint32) {
 		p, _ := ParsePattern(entry)
@@ -254,4 +273,41 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 	}
 	feederIsItem := feeder != "" && !strings.Contains(feeder, "*") // a pattern stands for items that a trigger owes
 	return inVain || feederIsItem && s.waitsInVain(obstacle{name: feeder, viaFeeder: true})
+}
+
+// maxWaiters bounds the search for the items that wait for a follower.
+const maxWaiters = maxStuckWork / (2 * budget.Read)
+
+// mayWaitForFollower tells whether an item waits for the follower, directly or not. If too many do, any item that waits may, because
+// a wrong no would leave both waiting for ever.
+func (s *feederSearch) mayWaitForFollower(l *boardpb.Lease) bool {
+	if !WaitsForItems(l) || l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
+		return false
+	}
+	if s.waiters == nil {
+		s.findWaiters()
+	}
+	return s.waiters[l.Key] || s.waitersSeen >= maxWaiters
+}
+
+// isKnownWaiter is mayWaitForFollower without the doubtful cases, in which a follower must still wait for a trigger's feeder.
+func (s *feederSearch) isKnownWaiter(l *boardpb.Lease) bool {
+	return s.mayWaitForFollower(l) && s.waiters[l.Key]
+}
+
+func (s *feederSearch) findWaiters() {
+	s.waiters = map[string]bool{}
+	todo := []*boardpb.Lease{s.follower}
+	visit := func(w *boardpb.Lease) bool {
+		s.x.s.budget.Spend(2 * budget.Read)
+		if s.waitersSeen++; w.Pending() && !s.waiters[w.Key] {
+			s.waiters[w.Key], todo = true, append(todo, w)
+		}
+		return s.waitersSeen < maxWaiters
+	}
+	search := CycleSearch{entered: map[string]bool{}}
+	for ; len(todo) > 0 && s.waitersSeen < maxWaiters; todo = todo[1:] {
+		search.waitersOf(s.x, todo[0], visit)
+		eachKeyOf(&s.x.b.lineage.feeders.pairs, todo[0].Key, func(key string) bool { return key == s.follower.Key || visit(s.x.Lease(key)) })
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
 // A follower is an item that comes after a pattern. Triggers may still add items to that pattern, so it must wait for those too.
@@ -110,7 +111,7 @@ func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 	// search has found that there is no feeder.
 	searchIsDue := waits(old) && !waits(l) && !l.Lineage.GetNoFeeder()
 	mustSeek := edited || searchIsDue || cameBack(old, l)
-	if len(activeAfter(l)) > 0 && mustSeek && x.IsFed(l) {
+	if len(activeAfter(l)) > 0 && mustSeek && x.mayHaveFeeder(l) {
 		x.seekFeeder(l.Key)
 	}
 	// The rest is about other followers: this change may let a stuck feeder run, or may stop one that could run.
@@ -154,6 +155,9 @@ func (x *Txn) IsFed(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(x.awaitedPrefixes(), func(prefix string) bool { return postsIntoAny(prefix, patterns) })
 }
 
+// mayHaveFeeder tells whether a trigger, or a job that replaces its children, may still add to the patterns of a follower.
+func (x *Txn) mayHaveFeeder(l *boardpb.Lease) bool { return x.IsFed(l) || x.hasFeedingJob(l) }
+
 // isFollowed tells whether l has a pending follower, not counting followers that this Txn has posted.
 func (x *Txn) isFollowed(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(x.groupsMatching(l.Key), func(g *afterGroup) bool { return g.followers > 0 && Covers(g.pattern, l) })
@@ -183,21 +187,31 @@ func (x *Txn) RecheckFeeders(prefixes ...string) {
 		x.rechecked = true
 	}
 	for _, prefix := range prefixes {
-		recheck := func(entry string) {
-			x.s.budget.Spend(budget.Read)
-			if p, _ := ParsePattern(entry); !p.Literal() && postsInto(prefix, p) {
-				x.putFollowUp(&boardpb.FollowUp{Kind: followersLeft, Key: entry, Recheck: true, Matched: x.followUp(followersLeft, entry).GetMatched()})
-			}
+		x.patternsPostedInto(&x.b.followers.pairs, prefix, x.recheckFeedersOf)
+	}
+}
+
+// recheckFeedersOf makes the followers of an entry look for a feeder again.
+func (x *Txn) recheckFeedersOf(entry string) {
+	x.putFollowUp(&boardpb.FollowUp{Kind: followersLeft, Key: entry, Recheck: true, Matched: x.followUp(followersLeft, entry).GetMatched()})
+}
+
+// patternsPostedInto visits the heads of an index of followers that a trigger with this prefix can post into.
+func (x *Txn) patternsPostedInto(followers *stringSet, prefix string, each func(entry string)) {
+	visit := func(entry string) {
+		x.s.budget.Spend(budget.Read)
+		if p, _ := ParsePattern(entry); !p.Literal() && postsInto(prefix, p) {
+			each(entry)
 		}
-		x.s.budget.Spend(budget.Key * len(prefix))
-		// A pattern that matches the trigger's keys either has its first star within the prefix or right behind it, or goes on
-		// with a digit.
-		for n := range len(prefix) + 1 {
-			x.b.followers.headsUnder(prefix[:n]+"*", recheck)
-		}
-		for _, digit := range "123456789" {
-			x.b.followers.headsUnder(prefix+string(digit), recheck)
-		}
+	}
+	x.s.budget.Spend(budget.Key * len(prefix))
+	// A pattern that matches the trigger's keys either has its first star within the prefix or right behind it, or goes on
+	// with a digit.
+	for n := range len(prefix) + 1 {
+		headsUnder(followers, prefix[:n]+"*", visit)
+	}
+	for _, digit := range "123456789" {
+		headsUnder(followers, prefix+string(digit), visit)
 	}
 }
 
@@ -231,3 +245,35 @@ func (x *Txn) seekFeeder(follower string) {
 // SeeksFeeder tells whether the search for a feeder is still going on. Until it ends, the follower may seem ready although it has
 // to wait.
 func (x *Txn) SeeksFeeder(follower string) bool { return x.followUp(feederLeft, follower) != nil }
+
+// unfinishedFeeders counts the items that may yet add to the input of a follower that is being granted. Those include the ones that
+// are newer than the follower, for which it has not waited. Stopped jobs count as one. A long search leaves a follow-up.
+func (x *Txn) unfinishedFeeders(l *boardpb.Lease) (n uint64) {
+	if x.lacksStoppedJob(l) {
+		n++
+	}
+	if handsOnAnyResult(x) || !x.IsFed(l) {
+		return n
+	}
+	fed := widestPatterns(l.After)
+	patterns := feederPatterns(slices.Clone(x.b.triggers.awaited), fed)
+	for i, p := range patterns {
+		counted := slices.Concat(fed, patterns[:i])
+		x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
+			x.s.budget.Spend(1)
+			hasEnded := status == boardpb.ItemStatus_ITEM_STATUS_DONE || status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED
+			if !hasEnded && key != l.Key && p.Match(key) {
+				isCounted := slices.ContainsFunc(counted, func(p Pattern) bool { return p.Match(key) })
+				if !isCounted && x.itemOf(l, lineage.Source{Link: lineage.After, Name: key}) != nil {
+					n++
+				}
+			}
+			// One is enough to make the result incomplete.
+			return strings.HasPrefix(key, p.Prefix()) && (n == 0 || !x.s.budget.Spent())
+		})
+	}
+	if x.s.budget.Overdrawn() { // a follow-up makes the other claims of this log entry wait for the next
+		x.seekFeeder(l.Key)
+	}
+	return n
+}

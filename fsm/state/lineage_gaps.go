@@ -27,19 +27,23 @@ func (x *Txn) noteGaps(old, l *boardpb.Lease) {
 	if l.Lineage.GetWithdrawn() != 0 || x.JobWait(l.Key, "").GetOutdatedBy() != "" {
 		gaps.OutdatedBy = cmp.Or(gaps.OutdatedBy, l.Key)
 	}
+	gaps.OutdatedBy = cmp.Or(gaps.OutdatedBy, l.Lineage.GetOutdatedJob())
 	// The steps of earlier attempts may have used the inputs that this one lacks.
 	before := l.Lineage.GetGaps()
 	lacksMore := gaps.Gone > before.GetGone() || gaps.Invalidated > before.GetInvalidated()
 	if lacksMore && takesGaps(l) && old != nil {
-		x.ForgetSteps(old)
+		x.StartAfresh(old)
 	}
-	hasNone := gaps.Gone+gaps.PerhapsGone+gaps.Parked+gaps.Invalidated == 0 && gaps.OutdatedBy == "" && gaps.DoubtfulSource == ""
+	gaps.Feeders = x.unfinishedFeeders(l)
+	hasNone := gaps.Gone+gaps.PerhapsGone+gaps.Parked+gaps.Invalidated+gaps.Feeders == 0 && gaps.OutdatedBy == "" && gaps.DoubtfulSource == ""
 	if hasNone && l.Lineage.GetGaps() == nil {
 		return
 	}
 	lineage.Change(l, func(v *boardpb.Lineage) {
-		// Feeders are unfinished items that may still add to the input through triggers. gapsOf does not count them, so keep the count.
-		gaps.Feeders = v.Gaps.Feeders
+		// Below feature level 7, only the feeders count that a search has passed over.
+		if handsOnAnyResult(x) {
+			gaps.Feeders = v.Gaps.Feeders
+		}
 		// OutdatedRev is the rev at which the item was marked as outdated. The old mark stays only if the item's trigger fired for
 		// an outdated result. Otherwise this grant judges the item anew.
 		if !lineage.CauseIsOutdated(v) {

@@ -101,7 +101,9 @@ func (x *Txn) withdrawCiting(l *boardpb.Lease, header *boardpb.Entry, w withdraw
 		return false
 	case isResult:
 		x.spoilSteps(l.Key)
-		if lineage.OutdatedBy(l) == "" {
+		x.outdateAllWork(l.Key, w.rev)
+		x.outdateChildren(l, w)
+		if mayLackOwnMark(l) {
 			x.markOutdated(l, l.Key, w)
 		}
 	case !header.Triggered:
@@ -141,7 +143,7 @@ func (x *Txn) markWithdrawn(l *boardpb.Lease, what boardpb.Lineage_Withdrawn, w 
 // has invalidated while it ran. A job that cites an earlier invalidated record has seen the mark, and may be correcting that record.
 // The search is bounded. Readers still see the mark of a record beyond it.
 func (x *Txn) withCitedMark(l *boardpb.Lease, resultRef string) *boardpb.Lease {
-	if !x.HasInvalidations() || lineage.OutdatedBy(l) != "" || handsOnAnyResult(x) {
+	if !x.HasInvalidations() || !mayLackOwnMark(l) || handsOnAnyResult(x) {
 		return l
 	}
 	// The cause of a triggered item is left out, because its invalidation has marked the item already.

@@ -210,7 +210,8 @@ func (x *Txn) advancePasses(f *boardpb.FollowUp, source string, passes []userPas
 			return
 		}
 		if from != "" {
-			x.putFollowUp(&boardpb.FollowUp{Kind: f.Kind, Key: f.Key, From: from, Pass: pass, Made: f.Made, CauseRev: f.CauseRev, CauseItem: f.CauseItem})
+			x.putFollowUp(&boardpb.FollowUp{Kind: f.Kind, Key: f.Key, From: from, Pass: pass, Made: f.Made, CauseRev: f.CauseRev, CauseItem: f.CauseItem,
+				PostedPos: f.PostedPos})
 			return
 		}
 	}
@@ -219,7 +220,7 @@ func (x *Txn) advancePasses(f *boardpb.FollowUp, source string, passes []userPas
 
 // userPass is one index from a source to its users, and what to do with each user.
 type userPass struct {
-	pairs *stringSet
+	pairs pairIndex
 	visit func(string)
 }
 
@@ -230,9 +231,12 @@ func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 		return x.passesOverAncestry(ref, withdrawalOf(f))
 	}
 	for _, index := range x.b.userIndexes() {
-		passes = append(passes, userPass{&index.pairs, func(key string) {
+		passes = append(passes, userPass{index.pairs, func(key string) {
 			if user := x.Lease(key); x.lacksOutdatedMark(user, lineage.Source{Link: index.link, Name: f.Key}, f.Made) {
 				x.markOutdated(user, f.Key, withdrawalOf(f))
+			}
+			if index.link != lineage.Trigger {
+				x.noteWithdrawnInput(key, withdrawalOf(f))
 			}
 		}})
 	}
@@ -303,7 +307,7 @@ func (x *Txn) lacksOutdatedMark(user *boardpb.Lease, source lineage.Source, made
 	if source.Link == lineage.Trigger {
 		return user.Lineage.GetCauseGeneration() == made.GetGeneration() && !lineage.CauseIsOutdated(user.Lineage)
 	}
-	if wasGranted := isDone(user) || isHeld(user); !wasGranted || lineage.OutdatedBy(user) != "" {
+	if isMarked := lineage.OutdatedBy(user) != "" && !isOnlyInvalidated(user); !hasRun(user) || isMarked {
 		return false
 	}
 	beganAfterResult := !leaseinfo.SinceGrant(user, made.GetEndedWallMs(), made.GetEndedTMs())
@@ -352,6 +356,8 @@ func (f *forking) lineageThen(v *boardpb.Lineage) *boardpb.Lineage {
 		return v
 	}
 	l := &boardpb.Lease{Lineage: v}
-	lineage.Change(l, func(v *boardpb.Lineage) { v.Gaps.OutdatedBy, v.OutdatedRev, v.Withdrawn = "", 0, 0 })
+	lineage.Change(l, func(v *boardpb.Lineage) {
+		v.Gaps.OutdatedBy, v.OutdatedRev, v.Withdrawn, v.OutdatedJob, v.BeganEarly = "", 0, 0, "", false
+	})
 	return l.Lineage
 }

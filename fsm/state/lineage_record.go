@@ -1,6 +1,8 @@
 package state
 
 import (
+	"slices"
+
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 )
@@ -18,6 +20,8 @@ const (
 	withdrawnTag, heldUpByTag, lacksInputTag     = 15, 16, 17
 	acceptsGapsTag, acceptedRevTag, parentPosTag = 18, 19, 20
 	parentSumTag, sentCauseBackTag               = 21, 22
+	outdatedJobTag, hasChildrenTag               = 23, 24
+	feedsTag, feedsDepthTag, beganEarlyTag       = 25, 26, 27
 )
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {
@@ -60,6 +64,13 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 	e.added(parentPosTag, v.ParentPos)
 	e.added(parentSumTag, v.ParentSum)
 	e.flagField(sentCauseBackTag, v.SentCauseBack)
+	e.textField(outdatedJobTag, v.OutdatedJob)
+	e.flagField(hasChildrenTag, v.HasChildren)
+	for _, entry := range v.Feeds {
+		e.textField(feedsTag, entry)
+	}
+	e.added(feedsDepthTag, uint64(v.FeedsDepth))
+	e.flagField(beganEarlyTag, v.BeganEarly)
 }
 
 func (r *reader) lineage(l *boardpb.Lease) {
@@ -105,6 +116,15 @@ func (r *reader) lineage(l *boardpb.Lease) {
 	v.ParentPos = r.added(parentPosTag)
 	v.ParentSum = r.added(parentSumTag)
 	v.SentCauseBack = r.added(sentCauseBackTag) != 0
+	if r.has(outdatedJobTag) {
+		v.OutdatedJob = r.str()
+	}
+	v.HasChildren = r.added(hasChildrenTag) != 0
+	for r.has(feedsTag) {
+		v.Feeds = append(v.Feeds, r.str())
+	}
+	v.FeedsDepth = uint32(r.added(feedsDepthTag))
+	v.BeganEarly = r.added(beganEarlyTag) != 0
 }
 
 // linkMemory is the price of a pair in an index, beside its texts.
@@ -113,7 +133,7 @@ const linkMemory = 48
 // lineageMemory is what the lineage of an item, which may be nil, costs in its states and in the indexes.
 func lineageMemory(l *boardpb.Lease) (memory int) {
 	if v := l.GetLineage(); v != nil {
-		for _, head := range [...]string{v.CauseItem, v.Feeder, v.SparedFor} {
+		for _, head := range append([]string{v.CauseItem, v.Feeder, v.SparedFor}, v.Feeds...) {
 			if head != "" {
 				memory += linkMemory + len(l.Key) + 2*len(head)
 			}
@@ -121,7 +141,8 @@ func lineageMemory(l *boardpb.Lease) (memory int) {
 		if v.ParentSum != 0 {
 			memory += familyMemory
 		}
-		memory += len(v.Chain) + len(v.ParentPoster) + len(v.HeldUpBy) + len(v.Gaps.GetOutdatedBy()) + len(v.Gaps.GetDoubtfulSource())
+		memory += len(v.Chain) + len(v.ParentPoster) + len(v.HeldUpBy) + len(v.OutdatedJob)
+		memory += len(v.Gaps.GetOutdatedBy()) + len(v.Gaps.GetDoubtfulSource())
 	}
 	return memory
 }
@@ -131,14 +152,19 @@ func isPatternOrEmpty(text string) bool {
 	return text == "" || why == ""
 }
 
+func isKeyOrEmpty(text string) bool { return text == "" || CheckKey(text) == "" }
+
 func isSoundLineage(v *boardpb.Lineage) bool {
 	if v == nil {
 		return true
 	}
-	hasSoundCause := v.CauseItem == "" || CheckKey(v.CauseItem) == ""
+	hasSoundCause := isKeyOrEmpty(v.CauseItem) && isKeyOrEmpty(v.OutdatedJob)
 	textsFit := len(v.Chain) <= limits.MaxChainBytes && len(v.ParentPoster) <= MaxPrincipal
 	hasSoundPatterns := isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor) && isPatternOrEmpty(v.HeldUpBy)
 	hasSoundGaps := isPatternOrEmpty(v.Gaps.GetOutdatedBy()) && isPatternOrEmpty(v.Gaps.GetDoubtfulSource())
 	hasSoundNames := hasSoundCause && hasSoundPatterns && hasSoundGaps
-	return textsFit && hasSoundNames && v.Withdrawn <= resultWithdrawn
+	isUnsound := func(entry string) bool { return entry == "" || !isPatternOrEmpty(entry) }
+	hasSoundFeeds := len(v.Feeds) <= maxFeeds && v.FeedsDepth <= maxFeedsDepth && !slices.ContainsFunc(v.Feeds, isUnsound)
+	hasSoundTexts := textsFit && hasSoundNames && hasSoundFeeds
+	return hasSoundTexts && v.Withdrawn <= resultWithdrawn
 }

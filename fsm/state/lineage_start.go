@@ -18,11 +18,12 @@ import (
 type verdict uint8
 
 const (
-	mayStart   verdict = iota
-	isHeldUp           // it waits for somebody to redo or accept an outdated result
-	lacksInput         // it is parked
-	isMoot             // it is cancelled
-	mustGoBack         // its job forgets what it has made from an outdated answer
+	mayStart    verdict = iota
+	isHeldUp            // it waits for somebody to redo or accept an outdated result
+	lacksInput          // it is parked
+	isMoot              // it is cancelled
+	mustGoBack          // its job forgets what it has made from an outdated answer
+	mustRestart         // its job starts afresh, because an input that it has posted children from was replaced
 )
 
 const (
@@ -111,6 +112,13 @@ func (x *Txn) judgeOwnWork(l *boardpb.Lease) ruling {
 		return ruling{verdict: lacksInput, by: l.Key}
 	case lineage.CauseIsOutdated(l.Lineage):
 		return ruling{verdict: isHeldUp, by: l.Lineage.CauseItem}
+	case l.Lineage.GetOutdatedJob() != "":
+		return ruling{verdict: isHeldUp, by: l.Lineage.OutdatedJob}
+	case job.GetInputWithdrawnRev() > 0:
+		if job.Redo || x.inputsChangedAfter(l, job.InputsRev) {
+			return ruling{verdict: mustRestart, by: l.Key}
+		}
+		return ruling{verdict: isHeldUp, by: l.Key}
 	case job.GetRedo(), job.GetOutdatedBy() != "" && !x.wouldLoseWork(job):
 		return ruling{verdict: mustGoBack, by: l.Key}
 	case job.GetOutdatedBy() != "":
@@ -136,8 +144,9 @@ func (x *Txn) judgeSources(l *boardpb.Lease) (r ruling) {
 		default:
 			item := x.itemOf(l, source)
 			standing := lineage.StandingOf(item)
-			// A moot item counts as cancelled, which blocks only the items that need it.
-			outdated = standing == lineage.Outdated || standing == lineage.Moot && source.Link == lineage.Needs
+			// A moot item counts as cancelled, which blocks only the items that need it. But a job may post a forgotten child again.
+			blocksAsMoot := standing == lineage.Moot && source.Link == lineage.Needs || lineage.IsForgotten(item)
+			outdated = standing == lineage.Outdated || blocksAsMoot
 			invalidated, gone = standing == lineage.Invalidated, item == nil || x.lostResult(item)
 		}
 		if outdated {
@@ -193,6 +202,11 @@ func (x *Txn) advanceStart(f *boardpb.FollowUp) {
 		l = CloneLease(l)
 		OutdateWork(l)
 		x.goBack(l)
+	case mustRestart:
+		l = CloneLease(l)
+		OutdateWork(l)
+		x.StartAfresh(l)
+		x.PutLease(l)
 	default:
 		x.PutLease(CloneLease(l))
 	}
@@ -226,7 +240,7 @@ func (x *Txn) WouldEndAgain(l *boardpb.Lease) bool {
 
 // recheckUsers leaves follow-ups that take the users of an item through the gate again. The item's standing has changed.
 func (x *Txn) recheckUsers(key string) {
-	if x.b.neededBy.has(key) || x.b.lineage.triggered.has(key) {
+	if hasHead(x.b.activeDependents(), key) || x.b.lineage.triggered.has(key) {
 		x.putFollowUp(&boardpb.FollowUp{Kind: usersLeft, Key: key})
 	}
 	x.recheckFollowers(key)
@@ -246,7 +260,8 @@ func (x *Txn) recheckFollowers(key string) {
 
 func (x *Txn) advanceUsers(f *boardpb.FollowUp) {
 	recheck := func(key string) { x.recheck(x.Lease(key)) }
-	x.advancePasses(f, f.Key, []userPass{{&x.b.neededBy.pairs, recheck}, {&x.b.followers.pairs, recheck}, {&x.b.lineage.triggered.pairs, recheck}})
+	x.advancePasses(f, f.Key, []userPass{{x.b.activeDependents(), recheck}, {&x.b.followers.pairs, recheck}, {&x.b.lineage.triggered.pairs, recheck},
+		{&x.b.lineage.feeders.pairs, x.seekFeeder}})
 }
 
 func (x *Txn) recheck(l *boardpb.Lease) {
@@ -281,6 +296,7 @@ func (x *Txn) recheckInputs() {
 		x.s.meter.spend(1)
 		if l := peek.of(r.newest().now); hasLineage(l) || x.JobWait(key, "") != nil {
 			x.recheck(x.withInvalidationOfFork(x.Lease(key)))
+			x.restoreMarksOfChildren(x.Lease(key))
 		}
 		return true
 	})

@@ -62,6 +62,7 @@ func (x *Txn) upgradeOutdated(from string, takes func(at string) bool) {
 		if lineage.StandingOf(x.Lease(key)) == lineage.Outdated {
 			x.recheckUsers(key)
 			x.tellWaitsLater(key)
+			x.restoreMarksOfChildren(x.Lease(key))
 		}
 		return true
 	})

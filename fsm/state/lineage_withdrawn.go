@@ -27,9 +27,10 @@ func (b *Board) WithdrawnItems(from string, each func(key string, l *boardpb.Lea
 }
 
 // HasMarks tells whether ValueMark may have something to say of any record.
-func (b *Board) HasMarks() bool { return b.Invalidations() > 0 || b.hasWithdrawnItems() }
+func (b *Board) HasMarks() bool { return b.Invalidations() > 0 || b.HasWithdrawnItems() }
 
-func (b *Board) hasWithdrawnItems() bool {
+// HasWithdrawnItems tells whether the result, the input or the saved work of some item no longer stands.
+func (b *Board) HasWithdrawnItems() bool {
 	pairs := treesOf(b).outdated
 	return pairs != nil && pairs.Len() > 0 && b.AtLevel(Level7)
 }
@@ -37,7 +38,7 @@ func (b *Board) hasWithdrawnItems() bool {
 // ValueMark is Mark for a reader who gets a value without its item. It also says whether the value is an outdated result.
 func (b *Board) ValueMark(e *boardpb.Entry) *boardpb.Mark {
 	m := b.Mark(e)
-	if e == nil || !b.hasWithdrawnItems() {
+	if e == nil || !b.HasWithdrawnItems() {
 		return m
 	}
 	l := b.Lease(cmp.Or(e.GetForClaim().GetKey(), e.Key))

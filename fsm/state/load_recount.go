@@ -15,12 +15,12 @@ func (b *board) recount() {
 	b.finished = stringMap{}
 	b.queues = make([]*readyQueue, len(b.schema.spaces))
 	b.patterns = patternQueues{}
-	b.neededBy, b.onceNeededBy = links{}, links{}
+	b.neededBy, b.onceNeededBy, b.wide = links{}, links{}, nil
 	b.after = afterIndex{}
 	b.followers, b.doneFollowers = links{}, links{}
 	b.locks = links{}
 	b.sentBack = links{}
-	b.lineage, b.family = lineageIndex{}, nil
+	b.lineage, b.family, b.adopted = lineageIndex{}, nil, 0
 	// Methods such as followRuns update an index for a change from an old value to a new one. Here the old value is always nil.
 	runsTable.on(b).scan(func(_ string, r *Record[*boardpb.PatternRuns]) bool { b.followRuns(nil, r.newest()); return true })
 	b.indexRules()

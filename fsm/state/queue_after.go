@@ -29,7 +29,7 @@ type afterGroup struct {
 	countedBelow string
 }
 
-type afterCounts struct{ items, pending, parked, outdated, invalidated, doubtful, forgotten int }
+type afterCounts struct{ items, pending, parked, outdated, invalidated, doubtful, forgotten, moot int }
 
 // afterIndex holds a group for each entry that has followers, and during a Txn for those that it looks at.
 type afterIndex struct {
@@ -63,6 +63,9 @@ func (g *afterGroup) count(c *afterCounts, l *boardpb.Lease, sign int) {
 		if lineage.IsForgotten(l) {
 			c.forgotten += sign
 		}
+		if l.Lineage.GetWithdrawn() == causeWithdrawn {
+			c.moot += sign
+		}
 	}
 }
 
@@ -73,7 +76,7 @@ func (g *afterGroup) now() afterCounts {
 	}
 	c, d := g.counts, g.staged
 	return afterCounts{c.items + d.items, c.pending + d.pending, c.parked + d.parked, c.outdated + d.outdated,
-		c.invalidated + d.invalidated, c.doubtful + d.doubtful, c.forgotten + d.forgotten}
+		c.invalidated + d.invalidated, c.doubtful + d.doubtful, c.forgotten + d.forgotten, c.moot + d.moot}
 }
 
 // busy tells whether the group blocks its followers, because it has pending items or is still being counted.
@@ -268,7 +271,7 @@ func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
 		}
 		awaiting = awaiting || unmatched&bit != 0 || x.IsOpen(g.pattern)
 	})
-	// A feeder is an unfinished item whose completion will make a trigger post an item that l comes after.
+	// A feeder is an unfinished item that will make a trigger or a job post an item that l comes after.
 	waitsForFeeder := l.Lineage.GetFeeder() != ""
 	isBusy := func(entry string) bool { return x.afterGroup(entry).busy() }
 	awaiting = awaiting || waitsForFeeder || slices.ContainsFunc(l.After, isBusy)
@@ -302,7 +305,7 @@ func (x *Txn) updateFollower(l *boardpb.Lease, unmatched uint32) {
 
 // followersOf calls each for the pending items that have an entry in their after.
 func (x *Txn) followersOf(entry string, each func(*boardpb.Lease) bool) {
-	x.linked(&x.b.followers, entry, activeAfter, each)
+	x.linked(&x.b.followers.pairs, entry, activeAfter, each)
 }
 
 // FollowerCount is how many pending items had an entry in their after before this Txn.

@@ -188,7 +188,7 @@ func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 			return hasLostEntry || add(key)
 		})
 		// With an empty index, linked visits only the followers that this Txn has added.
-		x.linked(&links{}, n.name, activeAfter, func(l *boardpb.Lease) bool { return add(l.Key) })
+		x.linked(new(stringSet), n.name, activeAfter, func(l *boardpb.Lease) bool { return add(l.Key) })
 		return waiters
 	}
 	l := peek.of(x.b.packedLease(n.name))

@@ -52,12 +52,12 @@ func (s *links) publish() *stringSet {
 }
 
 // heads calls each once for every head, in order.
-func (s *links) heads(each func(head string)) { s.headsUnder("", each) }
+func (s *links) heads(each func(head string)) { headsUnder(&s.pairs, "", each) }
 
-func (s *links) headsUnder(prefix string, each func(head string)) {
+func headsUnder(pairs *stringSet, prefix string, each func(head string)) {
 	for from := prefix; ; {
 		head := ""
-		s.pairs.Ascend(from, func(pair string) bool {
+		pairs.Ascend(from, func(pair string) bool {
 			head, _, _ = strings.Cut(pair, "\x00")
 			return false
 		})
@@ -127,10 +127,10 @@ func (x *Txn) rewire(l *boardpb.Lease) {
 
 // linked calls each for the items that have head in their Needs or their After. The function list picks that field from an item.
 // First come the items in index, in the order of their keys, and then those that this Txn has linked.
-func (x *Txn) linked(index *links, head string, list func(*boardpb.Lease) []string, each func(*boardpb.Lease) bool) {
+func (x *Txn) linked(index pairIndex, head string, list func(*boardpb.Lease) []string, each func(*boardpb.Lease) bool) {
 	x.newLinks.index()
 	more := true
-	eachPair(&index.pairs, head+"\x00", func(_, key string) bool {
+	eachKeyOf(index, head, func(key string) bool {
 		// If this Txn has linked the item anew, index may be out of date for it. The loop below handles such items.
 		if l := x.Lease(key); len(list(l)) > 0 && !x.newLinks.known[link{key: key}] {
 			more = each(l)

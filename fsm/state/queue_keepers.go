@@ -12,7 +12,7 @@ import (
 func (x *Txn) Keepers(l *boardpb.Lease, each func(keeper *boardpb.Lease) bool) {
 	more := true
 	if l.Dependents > 0 {
-		eachPair(&x.b.neededBy.pairs, l.Key+"\x00", func(_, key string) bool {
+		eachKeyOf(x.b.activeDependents(), l.Key, func(key string) bool {
 			if dependent := x.Lease(key); dependent != nil && IsPrerequisite(l, dependent) {
 				more = each(dependent)
 			}

@@ -153,14 +153,14 @@ func sameUntriedItem(old, l *boardpb.Lease) bool {
 // Dependents calls each for the items that need l and are neither done nor cancelled. Below feature level 3,
 // items that this Txn posted or reopened do not show.
 func (x *Txn) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
-	x.linked(&x.b.neededBy, l.Key, activeNeeds, func(dependent *boardpb.Lease) bool { return !IsPrerequisite(l, dependent) || each(dependent) })
+	x.linked(x.b.activeDependents(), l.Key, activeNeeds, func(dependent *boardpb.Lease) bool { return !IsPrerequisite(l, dependent) || each(dependent) })
 }
 
 // NextDependent walks the items that needed l before this Txn. It returns the first key that sorts after the argument "behind",
 // or "".
 func (x *Txn) NextDependent(l *boardpb.Lease, behind string) (key string) {
 	// The index has the texts "NEED\x00DEPENDENT". One more NUL gives the first text that sorts after the pair with behind.
-	x.b.neededBy.pairs.Ascend(l.Key+"\x00"+behind+"\x00", func(pair string) bool {
+	x.b.activeDependents().Ascend(l.Key+"\x00"+behind+"\x00", func(pair string) bool {
 		if rest, found := strings.CutPrefix(pair, l.Key+"\x00"); found {
 			key = rest
 		}
@@ -169,40 +169,10 @@ func (x *Txn) NextDependent(l *boardpb.Lease, behind string) (key string) {
 	return key
 }
 
-// Dependents calls each for the items that need l and are neither done nor cancelled, in the order of their keys.
-func (b *Board) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
-	eachPair(treesOf(b).neededBy, l.Key+"\x00", func(_, key string) bool {
-		dependent := b.Lease(key)
-		return dependent == nil || !IsPrerequisite(l, dependent) || each(dependent)
-	})
-}
-
-// followNeeds keeps the indexes from prerequisites to their dependents.
-func (b *board) followNeeds(key string, old, l *boardpb.Lease) {
-	if len(old.GetNeeds())+len(l.GetNeeds()) > 0 {
-		b.relink(&b.neededBy, activeNeeds, key, old, l)
-		b.relink(&b.onceNeededBy, endedNeeds, key, old, l)
-	}
-}
-
-func (b *board) relink(index *links, list func(*boardpb.Lease) []string, key string, old, l *boardpb.Lease) {
-	if sameNeeds(old, l, list) {
-		return
-	}
-	for _, need := range list(old) {
-		index.remove(need, key)
-	}
-	for _, need := range list(l) {
-		b.meter.spend(1)
-		index.add(need, key)
-	}
-}
-
 // miscountedNeeds calls each for the items whose Unmet or Dependents is not what the other records imply.
 func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents uint32)) {
 	unmet, dependents := map[string]uint32{}, map[string]uint32{}
-	b.neededBy.pairs.Scan(func(pair string) bool {
-		needKey, key, _ := strings.Cut(pair, "\x00")
+	b.eachActiveNeed(func(needKey, key string) {
 		if need := b.lease(needKey); IsPrerequisite(need, b.lease(key)) {
 			dependents[needKey]++
 			f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey))
@@ -210,7 +180,6 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 				unmet[key]++
 			}
 		}
-		return true
 	})
 	// An item that has ended still counts as a dependent until its follow-up has told its prerequisites.
 	followUpTable.on(b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {

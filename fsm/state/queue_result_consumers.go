@@ -11,9 +11,10 @@ import (
 // This file finds the items that may have used the result of another item, so that a retry of that item can redo them or mark
 // them as outdated.
 
-// doneAfter returns the After of an item that is done, or parked for what its input lacks. It is nil for any other item.
+// doneAfter returns the After of an item that is done, parked for what its input lacks, or set aside with children. It is nil for
+// any other item.
 func doneAfter(l *boardpb.Lease) []string {
-	if !isDone(l) && !l.GetLineage().GetLacksInput() {
+	if !isDone(l) && !l.GetLineage().GetLacksInput() && !l.GetLineage().GetHasChildren() {
 		return nil
 	}
 	return l.After
@@ -37,14 +38,14 @@ type Waiters struct {
 	Head    string // the key of that item, or the entry of after
 	IsAfter bool
 	Link    lineage.Link
-	index   *links
+	index   pairIndex
 	behind  string // the key that Next returned last
 }
 
 // Next returns the key of the next item, or "" at the end.
 func (w *Waiters) Next() (key string) {
 	// The index holds sorted strings of the form HEAD NUL KEY. Look only at the first one after the key that was returned last.
-	w.index.pairs.Ascend(w.Head+"\x00"+w.behind+"\x00", func(pair string) bool {
+	w.index.Ascend(w.Head+"\x00"+w.behind+"\x00", func(pair string) bool {
 		if rest, found := strings.CutPrefix(pair, w.Head+"\x00"); found {
 			key, w.behind = rest, rest
 		}
@@ -62,35 +63,49 @@ func (w *Waiters) Rewound() Waiters {
 // userIndex leads from a source, which is a key or a pattern, to the items that depend on it by one kind of link: they need it,
 // come after it, or were triggered by it.
 type userIndex struct {
-	*links
-	link lineage.Link
+	pairs pairIndex
+	link  lineage.Link
 }
 
 func (b *board) userIndexes() [5]userIndex {
-	return [...]userIndex{{&b.neededBy, lineage.Needs}, {&b.onceNeededBy, lineage.Needs},
-		{&b.followers, lineage.After}, {&b.doneFollowers, lineage.After}, {&b.lineage.triggered, lineage.Trigger}}
+	return [...]userIndex{{b.activeDependents(), lineage.Needs}, {b.endedDependents(), lineage.Needs},
+		{&b.followers.pairs, lineage.After}, {&b.doneFollowers.pairs, lineage.After}, {&b.lineage.triggered.pairs, lineage.Trigger}}
 }
 
 // WaitersOf lists iterators that together yield all done, held and triggered items which have l as a source. They may yield others too.
 func (x *Txn) WaitersOf(l *boardpb.Lease) (walks []Waiters) {
 	for _, index := range x.b.userIndexes() {
-		if index.pairs.Len() == 0 {
-			continue
-		}
 		add := func(head string) {
-			walks = append(walks, Waiters{Head: head, IsAfter: index.link == lineage.After, Link: index.link, index: index.links})
+			walks = append(walks, Waiters{Head: head, IsAfter: index.link == lineage.After, Link: index.link, index: index.pairs})
 		}
-		if index.has(l.Key) {
+		if hasHead(index.pairs, l.Key) {
 			add(l.Key)
 		}
-		// A pattern that matches the key begins with a prefix of the key and a star, so each such prefix is looked up.
-		for n := 0; index.link == lineage.After && n <= len(l.Key); n++ {
-			index.headsUnder(l.Key[:n]+"*", func(entry string) {
-				if p, _ := ParsePattern(entry); Covers(p, l) {
-					add(entry)
-				}
-			})
+		if entries, _ := index.pairs.(*stringSet); index.link == lineage.After {
+			patternsCovering(entries, l, add)
 		}
 	}
 	return walks
+}
+
+// patternsCovering visits the heads of an index of followers that are patterns and stand for l. It tells how many it has tried.
+func patternsCovering(followers *stringSet, l *boardpb.Lease, each func(entry string)) (tried int) {
+	// A pattern that matches the key begins with a prefix of the key and a star, so each such prefix is looked up.
+	for n := 0; n <= len(l.Key) && hasPrefixed(followers, l.Key[:n]); n++ {
+		headsUnder(followers, l.Key[:n]+"*", func(entry string) {
+			tried++
+			if p, _ := ParsePattern(entry); Covers(p, l) {
+				each(entry)
+			}
+		})
+	}
+	return tried
+}
+
+func hasPrefixed(set *stringSet, prefix string) (found bool) {
+	set.Ascend(prefix, func(text string) bool {
+		found = strings.HasPrefix(text, prefix)
+		return false
+	})
+	return found
 }

@@ -58,6 +58,8 @@ func (x *Txn) tellWaits(old, l *boardpb.Lease) {
 		x.tellWaitsLater(l.Key)
 	case x.endingOf(old) != x.endingOf(l), old.GetAssignee() != l.Assignee:
 		x.tellWaitsFrom(l.Key, "", 0)
+	case isDone(old) && !isDone(l) && old.Lineage.GetOutdatedJob() != "": // its own job has not heard of that mark
+		x.tellWaitsFrom(l.Key, "", 0)
 	}
 }
 
@@ -96,9 +98,7 @@ func (x *Txn) tellWaitsFrom(key, from string, paidBytes uint64) {
 		} else if w.GetState() == waitOver {
 			x.noteMendedItem(w, key)
 			x.noteWithdrawnResult(x.JobWait(w.Key, w.Name), key)
-			if !x.JobWait(w.Key, w.Name).Outdated {
-				x.watchAgain(x.Awaited(w.Key, w.Name, key))
-			}
+			x.watchAgain(x.Awaited(w.Key, w.Name, key))
 		}
 		return true
 	})
@@ -315,11 +315,6 @@ func (x *Txn) HasAnswerFrom(job string, limit int, test func(item string) bool) 
 
 // WithdrawnAnswers lists the items whose results have made the waits of a job outdated.
 func (x *Txn) WithdrawnAnswers(job string) (items []string) {
-	x.eachWithdrawnAnswer(job, func(a *boardpb.Awaited) { items = append(items, a.Item) })
-	return items
-}
-
-func (x *Txn) eachWithdrawnAnswer(job string, each func(*boardpb.Awaited)) {
 	x.eachFinishedWait(job, func(w *boardpb.JobWait) {
 		if !w.Outdated {
 			return
@@ -327,15 +322,13 @@ func (x *Txn) eachWithdrawnAnswer(job string, each func(*boardpb.Awaited)) {
 		x.eachAwaited(job, w.Name, "", "", func(a *boardpb.Awaited) bool {
 			x.s.budget.Spend(budget.Key)
 			if a = x.Awaited(job, w.Name, a.Item); a.GetWithdrawn() {
-				each(a)
+				items = append(items, a.Item)
 			}
 			return true
 		})
 	})
+	return items
 }
-
-// WatchAcceptedAnswers runs before somebody accepts a job. See watchAgain.
-func (x *Txn) WatchAcceptedAnswers(job string) { x.eachWithdrawnAnswer(job, x.watchAgain) }
 
 // watchAgain takes the mark off the record of a withdrawn result that was accepted since, so that its job hears of the next
 // withdrawal. The record may be nil.

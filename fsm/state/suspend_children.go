@@ -31,6 +31,7 @@ func (x *Txn) MarkChild(parent *boardpb.Lease, mark *boardpb.Awaited) {
 	mark.Generation = parent.Generation
 	mark.Rev, mark.Pos = x.PendingRev(), x.takePlace(parent.Key)
 	x.putAwaited(mark)
+	x.followJob(parent, mark)
 }
 
 // RepeatChild notes that an attempt has posted a child again.

@@ -33,6 +33,9 @@ func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
 	// Clear all that says how the wait ended, and what the job did afterwards.
 	w.OverRev, w.AnsweredGeneration, w.AnsweredPos, w.Outdated = 0, 0, 0, false
 	w.Partial, w.GoneOnAt, w.Mended, w.JobRetried = false, 0, false, false
+	if w.InputWithdrawnRev > f.then.Rev() {
+		w.InputWithdrawnRev = 0
+	}
 	return w
 }
 

@@ -8,22 +8,28 @@ import (
 )
 
 // A child's input is a copy of what its job has worked out. When the job forgets that work, because it goes back to a wait or starts
-// afresh on new results, the child and its descendants are moot: the job will post others instead, or the same keys again.
+// afresh, the child and its descendants are moot: the job will post others instead, or the same keys again.
 // A follow-up of the kind cancelLeft walks each such tree (see steer.CancelForgotten). Its CauseItem is the job.
 
-// ForgetChildren makes all children of a job moot.
-func (x *Txn) ForgetChildren(job *boardpb.Lease) {
-	if x.b.family != nil && !handsOnAnyResult(x) && x.NextChild(job, nil) != nil {
-		x.forgetTree(job.Key, job.Key)
+// StartAfresh makes a job forget its children, steps and waits. If its item is suspended, the caller must then store that again.
+func (x *Txn) StartAfresh(job *boardpb.Lease) {
+	x.ForgetChildren(job)
+	x.ForgetSteps(job)
+}
+
+// ForgetChildren makes all children of a job moot, except those that the keys and patterns in spared match.
+func (x *Txn) ForgetChildren(job *boardpb.Lease, spared ...string) {
+	if x.HasChildren(job) {
+		x.forgetTree(job.Key, job.Key, spared)
 	}
 }
 
 // forgetTree leaves the follow-up for the tree of root, which is a child of job or job itself.
-func (x *Txn) forgetTree(root, job string) {
+func (x *Txn) forgetTree(root, job string, spared []string) {
 	if begun := x.followUp(cancelLeft, root); begun != nil && root == job { // the job's own parent may have forgotten it
 		job = begun.CauseItem
 	}
-	x.putFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: root, CauseItem: strings.Clone(job)})
+	x.putFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: root, CauseItem: strings.Clone(job), Needs: spared})
 }
 
 // ForgottenTree is the board's next follow-up if it is of that kind, or nil.
@@ -36,7 +42,7 @@ func (x *Txn) ForgottenTree() *boardpb.FollowUp {
 
 // PutTreeCursor stores where the walk of such a follow-up goes on. With "", it ends the follow-up.
 func (x *Txn) PutTreeCursor(f *boardpb.FollowUp, cursor string) {
-	x.keepFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: f.Key, CauseItem: f.CauseItem, From: cursor}, cursor != "")
+	x.keepFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: f.Key, CauseItem: f.CauseItem, Needs: f.Needs, From: cursor}, cursor != "")
 }
 
 // MarkForgotten makes a done or cancelled descendant of job moot, and tells whether that was still to do.
@@ -45,8 +51,11 @@ func (x *Txn) MarkForgotten(key, job string) bool {
 	if l.Lineage.GetWithdrawn() == causeWithdrawn {
 		return false
 	}
+	l = CloneLease(l)
+	lineage.Change(l, func(v *boardpb.Lineage) { v.OutdatedJob = "" })
 	x.markWithdrawn(l, causeWithdrawn, withdrawal{rev: x.Head(), ownItem: job})
 	x.recheckFollowers(key)
+	x.feedInPlaceOf(l, x.Lease(job))
 	return true
 }
 

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
 )
 
 // This file lets readers see the waits of jobs, and the items that these wait for. suspend_records.go has the records.
@@ -69,4 +70,16 @@ func awaitedIn(b *Board, pairs *stringSet, from string, each func(*boardpb.Await
 		a := b.Awaited(key, name, item)
 		return awaitedKey(a) == "" || each(a) // skip a record that is gone, or is of a pattern
 	})
+}
+
+// OutdatedJobWith returns a done job that has waited for an item and is outdated, or nil.
+func (b *Board) OutdatedJobWith(item string) (job *boardpb.Lease) {
+	eachPair(treesOf(b).awaited, item+"\x00"+retiredPrefix, func(_, id string) bool {
+		key, _, _ := strings.Cut(strings.TrimPrefix(id, retiredPrefix), "\x00")
+		if l := b.Lease(key); lineage.IsOutdated(l) {
+			job = l
+		}
+		return job == nil
+	})
+	return job
 }

@@ -97,13 +97,18 @@ func (x *Txn) goesBackByItself(w *boardpb.JobWait) bool {
 // outdated, or if the job cannot go on from its steps. A done job then starts afresh.
 func (x *Txn) AskRedo(key string) {
 	job := x.JobWait(key, "")
-	if cannotGoOn := job.GetRetired() && (job.Spoiled || job.Lost); job.GetOutdatedBy() != "" && !cannotGoOn {
+	isOutdated := job.GetOutdatedBy() != "" || job.GetInputWithdrawnRev() > 0
+	cannotGoOn := job.GetRetired() && (job.Spoiled || job.Lost)
+	if isOutdated && !cannotGoOn {
 		x.editJob(key, func(job *boardpb.JobWait) { job.Redo = true })
 	}
 }
 
 // GoesBack tells whether a job keeps the steps before its first outdated wait when its item returns to the queue.
-func (x *Txn) GoesBack(key string) bool { return x.JobWait(key, "").GetRedo() }
+func (x *Txn) GoesBack(key string) bool {
+	job := x.JobWait(key, "")
+	return job.GetRedo() && job.InputWithdrawnRev == 0
+}
 
 // goBack lets the outdated waits of a queued item begin anew, and brings back the records of a job that was done.
 func (x *Txn) goBack(l *boardpb.Lease) {
@@ -233,7 +238,7 @@ func (x *Txn) forgetRecordsFrom(key, from string, at cut, room *allowance) (next
 		}
 		// An item that the job has only taken over is not its to cancel. A done child may have descendants that are not.
 		if isForgottenChild && x.Lease(a.Item).GetChildOf() == leaseinfo.ParentSum(key) {
-			x.forgetTree(a.Item, key)
+			x.forgetTree(a.Item, key, nil)
 		}
 		return true
 	})

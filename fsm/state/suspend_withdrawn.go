@@ -37,7 +37,8 @@ func (x *Txn) noteWithdrawnResult(w *boardpb.JobWait, key string) {
 		return
 	}
 	a, item := x.Awaited(w.Key, w.Name, key), x.Lease(key)
-	isWithdrawn := a.GetStatus() == awaitedDone && !a.Withdrawn && !stands(a, item)
+	wasGood := a.GetStatus() == awaitedDone && !a.Withdrawn
+	isWithdrawn := wasGood && !stands(a, item) && !x.isOutdatedWithJob(w, a, item)
 	// A retry with dependents redoes only the jobs that have got a failure. Any other job must not get it afterwards.
 	hadFailed := a.GetStatus() == boardpb.Awaited_STATUS_PARKED || a.GetStatus() == boardpb.Awaited_STATUS_CANCELLED
 	isMendedUnread := hadFailed && w.AnsweredGeneration == 0 && x.endingOf(item) != a.Status
@@ -54,16 +55,18 @@ func (x *Txn) noteWithdrawnResult(w *boardpb.JobWait, key string) {
 		x.putJobWait(w)
 		return
 	}
+	cause := withdrawal{rev: item.GetRetried().GetRev(), ownItem: x.withdrawer}
+	if isDone(item) {
+		cause.rev = item.Lineage.GetOutdatedRev()
+	}
+	job := x.Lease(w.Key)
 	x.outdateWait(w, a)
-	switch job := x.Lease(w.Key); {
+	x.outdateChildren(job, cause)
+	switch {
 	case isQueued(job):
 		x.wake(job.Key) // the gate decides
 	case (isDone(job) || isHeld(job)) && lineage.OutdatedBy(job) == "":
-		rev := item.GetRetried().GetRev()
-		if isDone(item) {
-			rev = item.Lineage.GetOutdatedRev()
-		}
-		x.markOutdated(job, key, withdrawal{rev: cmp.Or(rev, x.Head()), ownItem: x.withdrawer})
+		x.markOutdated(job, key, cause)
 	}
 }
 
@@ -156,8 +159,9 @@ func (x *Txn) OutdateAnswersWith(job string, item *boardpb.Lease) {
 	})
 }
 
-// AcceptAnswers lets a job keep what it has made from its outdated waits.
-func (x *Txn) AcceptAnswers(key string) {
+// AcceptWork lets a job keep the steps and children that it has made from withdrawn inputs and outdated waits.
+func (x *Txn) AcceptWork(key string) {
+	x.recheckChildren(x.Lease(key), &boardpb.FollowUp{CauseItem: key})
 	if x.JobWait(key, "") == nil {
 		return
 	}
@@ -168,7 +172,7 @@ func (x *Txn) AcceptAnswers(key string) {
 			x.putJobWait(w)
 		}
 	})
-	x.editJob(key, func(job *boardpb.JobWait) { job.OutdatedBy, job.Spoiled = "", false })
+	x.editJob(key, func(job *boardpb.JobWait) { job.OutdatedBy, job.Spoiled, job.InputWithdrawnRev = "", false, 0 })
 }
 
 // spoilSteps makes a job start afresh when it is redone, because any of its steps may rest on an invalidated record.
@@ -183,9 +187,13 @@ func (x *Txn) recheckAnswers(key string) {
 		isOutdated := false
 		x.eachAwaited(key, w.Name, "", "", func(a *boardpb.Awaited) bool {
 			x.s.meter.spend(1)
-			if a.Withdrawn && stands(a, x.Lease(a.Item)) && x.Lease(a.Item).Lineage.GetAcceptedRev() == 0 {
+			item := x.Lease(a.Item)
+			wasAccepted := item.GetLineage().GetAcceptedRev() > w.OverRev
+			hadResult := a.Status == awaitedDone && item != nil
+			isWithdrawn := a.Withdrawn || hadResult && (wasAccepted || !stands(a, item)) // to accept an item takes the mark off
+			if a.Withdrawn && stands(a, item) && !wasAccepted {
 				x.setWithdrawn(a, false)
-			} else if a.Withdrawn && w.Outdated {
+			} else if isWithdrawn && w.Outdated {
 				isOutdated, outdatedBy = true, cmp.Or(outdatedBy, a.Item)
 			}
 			return true

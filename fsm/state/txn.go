@@ -44,9 +44,11 @@ type Txn struct {
 	settling   bool   // it advances follow-ups
 	withdrawer string // the ownItem of the withdrawal that is being staged
 
-	rechecked bool     // see RecheckFeeders
-	batchWith string   // see InBatchWith
-	newlyOwed []string // the prefixes of the triggers that owed no item before
+	rechecked     bool     // see RecheckFeeders
+	soughtCircles bool     // see followFeedingJobs
+	addedTo       []string // the patterns that outdateEarlyFollowers has looked at
+	batchWith     string   // see InBatchWith
+	newlyOwed     []string // the prefixes of the triggers that owed no item before
 
 	attaches      bool   // it has written a version with files
 	attachedBytes uint64 // of those that did not count for the board before
@@ -89,6 +91,7 @@ func (x *Txn) Discard() {
 	x.changed.each(func(t anyTable) { x.staged[t.describe().position].reset() })
 	x.changed, x.relinked, x.matched = 0, 0, 0
 	x.attaches, x.attachedBytes = false, 0
+	x.soughtCircles, x.addedTo = false, nil
 	x.rechecked, x.newlyOwed, x.needsOf, x.needs = false, nil, nil, nil
 	x.discardRules()
 	x.discardTurns()

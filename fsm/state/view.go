@@ -91,7 +91,7 @@ func (b *board) publish(at uint64) *published {
 		changes: b.changes, notes: b.notes, counts: b.counts, memory: b.memory,
 	}, publishedTrees{
 		current: b.current.publish(), authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
-		statuses: b.statuses.publish(), neededBy: b.neededBy.publish(), followers: b.followers.publish(),
+		statuses: b.statuses.publish(), neededBy: b.neededBy.publish(), wide: b.publishWide(), followers: b.followers.publish(),
 		locks: b.locks.publish(), sentBack: b.sentBack.publish(), loopsByName: b.loopsByName.publish(),
 		references: b.references.publish(), storedBytes: b.store.bytes.publish(),
 		outdated: b.lineage.outdated.publish(), owed: b.lineage.owed.publish(), naming: b.lineage.ancestry.naming.publish(), shortcuts: b.publishShortcuts(),

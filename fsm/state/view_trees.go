@@ -9,6 +9,7 @@ type publishedTrees struct {
 	citing      *stringSet
 	said        *stringSet
 	neededBy    *stringSet
+	wide        *stringSet
 	followers   *stringSet
 	locks       *stringSet
 	sentBack    *stringSet

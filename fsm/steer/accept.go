@@ -45,7 +45,7 @@ func (s *step) mayAccept(l *boardpb.Lease) bool {
 	if isMoot {
 		return l.Status() != held && (s.single() || len(s.items.Keys) > 0)
 	}
-	hasOutdatedCopy := l.Status() == blocked && lineage.CauseIsOutdated(l.Lineage)
+	hasOutdatedCopy := l.Status() == blocked && lineage.OutdatedOrigin(l) != ""
 	return lineage.IsOutdated(l) || l.Lineage.GetLacksInput() || hasOutdatedCopy
 }
 
@@ -59,7 +59,7 @@ func (s *step) acceptOne(l *boardpb.Lease, reason string) (finished bool, refuse
 	}
 	next := state.CloneLease(l)
 	lineage.Change(next, func(v *boardpb.Lineage) {
-		v.Gaps.OutdatedBy, v.OutdatedRev, v.Withdrawn, v.LacksInput = "", 0, 0, false
+		v.Gaps.OutdatedBy, v.OutdatedRev, v.Withdrawn, v.LacksInput, v.OutdatedJob = "", 0, 0, false, ""
 		// Whoever accepts the saved work of a job has not accepted gaps in its input.
 		if l.Status() == done || l.Lineage.LacksInput {
 			v.AcceptedRev = x.Rev()
@@ -80,8 +80,7 @@ func (s *step) acceptOne(l *boardpb.Lease, reason string) (finished bool, refuse
 	}
 	s.changes += weight(len(l.Needs) + len(l.After))
 	if !goesBack {
-		x.WatchAcceptedAnswers(l.Key)
-		x.AcceptAnswers(l.Key)
+		x.AcceptWork(l.Key)
 	}
 	next.Rev = x.Rev()
 	x.PutLease(next)

@@ -25,7 +25,13 @@ func CancelForgotten(x *state.Txn, f *boardpb.FollowUp) {
 		x.Steer()
 		w := newTreeWalk(x, root)
 		w.resume(parseCursor(f.From))
-		stopped = w.run(&forgottenTree{x: x, job: f.CauseItem, needs: x.Lease(f.CauseItem).GetNeeds()})
+		job := x.Lease(f.CauseItem)
+		tree := &forgottenTree{x: x, job: f.CauseItem, inputs: slices.Concat(job.GetNeeds(), job.GetAfter())}
+		for _, entry := range f.Needs {
+			p, _ := state.ParsePattern(entry)
+			tree.spared = append(tree.spared, p)
+		}
+		stopped = w.run(tree)
 	}
 	x.PutTreeCursor(f, stopped)
 }
@@ -34,7 +40,8 @@ func CancelForgotten(x *state.Txn, f *boardpb.FollowUp) {
 type forgottenTree struct {
 	x              *state.Txn
 	job            string   // it has forgotten them
-	needs          []string // of that job
+	inputs         []string // what that job needs or comes after
+	spared         []state.Pattern
 	changes, moves int
 }
 
@@ -44,7 +51,9 @@ func (f *forgottenTree) enter(l *boardpb.Lease) stage {
 		return ofMarks
 	case l.ChildOf == leaseinfo.Adopted: // a job has only taken it over, so it was not made from that job's work
 		return leaving
-	case slices.Contains(f.needs, l.Key): // the job could never run again
+	// The job could never run again without its inputs.
+	case slices.Contains(f.inputs, l.Key), slices.ContainsFunc(f.spared, func(p state.Pattern) bool { return p.Match(l.Key) }):
+		f.x.ReleaseChild(l.Key)
 		return leaving
 	}
 	changes := weight(len(l.Needs) + len(l.After))

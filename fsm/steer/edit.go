@@ -85,8 +85,9 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 		}
 	}
 	next := x.CloneLease(x.Lease(l.Key))
+	var hasNewInput bool
 	if op.Value != nil || op.Attachments != nil {
-		if next, r = board.EditInput(x, next, op.Value, op.Attachments); r != nil {
+		if next, hasNewInput, r = board.EditInput(x, next, op.Value, op.Attachments); r != nil {
 			return true, r
 		}
 		// The new input may have copied the old value or a list of files. That counts as work of this step too.
@@ -104,6 +105,10 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	e.replacePrerequisites(next)
 	if op.Assignee != nil {
 		next.Assignee = *op.Assignee
+	}
+	hasNewLists := !slices.Equal(l.Needs, next.Needs) || !slices.Equal(l.After, next.After)
+	if l.Status() != done && (hasNewInput || hasNewLists) {
+		board.ForgetChildren(x, l, op.After.GetKeys()...) // a job may be told to come after its own children
 	}
 	next.Rev = x.Rev()
 	x.PutLease(next)

@@ -386,8 +386,7 @@ func (r retrier) redoOne(l, used *boardpb.Lease) bool {
 		r.changes += weight(len(l.Needs) + len(l.After))
 		r.x.KeepAnswers(r.ownItem, l.Key)
 		if r.hasBegunWith(l, used) { // its children would otherwise run, and be paid for, until the job starts afresh
-			r.x.ForgetChildren(l)
-			r.x.ForgetSteps(l)
+			r.x.StartAfresh(l)
 		}
 		r.x.OutdateAnswersWith(l.Key, used)
 		r.redo(l, note)

@@ -14,7 +14,8 @@ import (
 // isOutdated leaves out the jobs that this retry has redone. They go back only after its last step, and look outdated until then.
 func (r retrier) isOutdated(l *boardpb.Lease) bool {
 	isNamedAndLacks := l.GetLineage().GetLacksInput() && l.Key == r.items.Pattern // its input may be an invalidated result
-	return (lineage.IsOutdated(l) || isNamedAndLacks) && !r.x.AwaitsVerdict(l.Key)
+	isNamedAndHeldUp := l.GetLineage().GetOutdatedJob() != "" && l.Key == r.items.Pattern
+	return (lineage.IsOutdated(l) || isNamedAndLacks || isNamedAndHeldUp) && !r.x.AwaitsVerdict(l.Key)
 }
 
 func (r retrier) visitOutdated(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
@@ -36,10 +37,10 @@ func (r retrier) visitOutdated(l *boardpb.Lease) (finished bool, refused *boardp
 
 // redoSelected puts an outdated item back into the queue.
 func (r retrier) redoSelected(l *boardpb.Lease) *boardpb.Result {
-	// A trigger has posted the item with a copy of an old result, and posts another one when the cause is done again.
-	if lineage.CauseIsOutdated(l.Lineage) {
-		if r.x.Lease(l.Lineage.CauseItem) == nil {
-			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldNotOutdated}
+	// A trigger or a job has posted the item with a copy of old work, and posts another one when that is done again.
+	if origin := lineage.OutdatedOrigin(l); origin != "" {
+		if r.staysOutdated(r.x.Lease(origin), l) {
+			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldOutdatedOrigin}
 		}
 		return nil
 	}
@@ -58,6 +59,18 @@ func (r retrier) redoSelected(l *boardpb.Lease) *boardpb.Result {
 	return nil
 }
 
+// staysOutdated tells whether this retry has not been able to redo the item, which may be nil, that l was posted from.
+func (r retrier) staysOutdated(origin, l *boardpb.Lease) bool {
+	switch {
+	case !lineage.MayBeOrigin(origin, l):
+		return true
+	case r.found[origin.Key]:
+		return false
+	}
+	isOutOfReach := origin.Status() == held && lineage.OutdatedBy(origin) != "" || origin.State == boardpb.LeaseState_LEASE_STATE_PARKED
+	return isOutOfReach || r.isOutdated(origin) && !r.goesFirst(origin)
+}
+
 // checkRedo refuses to redo an item that could not run, or whose job would pay for all its children again.
 func (r retrier) checkRedo(l *boardpb.Lease) *boardpb.Result {
 	if r.x.HasLostSteps(l.Key) && !r.afresh {
@@ -74,7 +87,7 @@ func (r retrier) checkRedo(l *boardpb.Lease) *boardpb.Result {
 // redo lets an item of any status but cancelled run again. A job goes on from its first outdated wait, if it has one.
 func (r retrier) redo(l *boardpb.Lease, note string) {
 	if r.afresh && r.redoes {
-		r.x.ForgetSteps(l)
+		r.x.StartAfresh(l)
 	}
 	r.x.AskRedo(l.Key)
 	if l.Status() == done || l.Status() == held {

@@ -85,6 +85,7 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 		r.tally.Changed++
 		if !r.items.DryRun {
 			r.changes += weight(len(l.Needs) + len(l.After))
+			board.ForgetChildren(r.x, l)
 			r.x.ForgetSteps(l)
 			// The item is queued already. Requeue is needed only to store the note, or to end a delay or a job's wait.
 			if r.note != "" || l.Status() == delayed || l.Wait != "" {
@@ -157,8 +158,8 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 		if r.from != "" {
 			r.x.RewindTo(l.Key, r.from)
 		}
-		if wasWithdrawn := l.Status() == done && lineage.OutdatedBy(l) != ""; wasWithdrawn && r.from == "" {
-			r.x.ForgetChildren(l)
+		if r.afresh || l.Status() == done && !r.x.GoesBack(l.Key) {
+			board.ForgetChildren(r.x, l)
 		}
 		board.Requeue(r.x, l, r.note)
 	}
@@ -177,9 +178,11 @@ func (r retrier) descentOf(l *boardpb.Lease) descent {
 	if !r.redoes {
 		return d
 	}
-	// An outdated item may also be made from the cause of its trigger, and from the items that its job has waited for.
-	if by := lineage.OutdatedBy(l); by != "" {
-		d.waits = append(d.waits, by)
+	// An outdated item may also be made from the work of its parent, from the cause of its trigger, and from the items that its job has waited for.
+	for _, by := range [...]string{l.Lineage.GetOutdatedJob(), lineage.OutdatedBy(l)} {
+		if by != "" {
+			d.waits = append(d.waits, by)
+		}
 	}
 	d.waits = append(d.waits, r.x.WithdrawnAnswers(l.Key)...)
 	return d

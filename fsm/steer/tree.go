@@ -1,7 +1,9 @@
 package steer
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -10,7 +12,7 @@ import (
 
 // A treeWalk visits an item and its descendants: the items that its job has posted as children, and theirs. It visits a parent before
 // its children, so an item is cancelled, and can post no more, before its children are listed. The walk can stop anywhere and go on
-// in a later commit. It needs no stack for that, because every child links to its parent.
+// in a later commit. It stores no stack for that, because every child links to its parent.
 type treeWalk struct {
 	x     *state.Txn
 	root  *boardpb.Lease
@@ -18,8 +20,20 @@ type treeWalk struct {
 	stage stage
 	mark  *boardpb.Lease // in the stage ofMarks: the last marked child that the walk has looked at, or nil
 
+	above []family // of the ancestors of at, as far as this commit has met them; they save a search of the index for each child
+
 	hasTakenOver bool // this commit has linked a child anew, which the index shows only to the next one
 }
+
+// family is a parent, with the keys of some children that a walk has yet to visit.
+type family struct {
+	parent *boardpb.Lease
+	next   []string
+	isLast bool // no child follows those
+}
+
+// childrenAtOnce is how many keys a family gets from one search.
+const childrenAtOnce = 16
 
 // stage is what a walk does next at an item.
 type stage int
@@ -96,7 +110,7 @@ func (w *treeWalk) move(v treeVisitor) bool {
 		}
 		return w.stage != entering
 	case ofMarks:
-		if marked := w.x.NextMarkedChild(w.at, w.mark); marked != nil {
+		if marked := w.x.NextSharedChild(w.at, w.mark); marked != nil {
 			w.mark = marked
 			w.takeOverIfShared(marked, v)
 			return true
@@ -104,26 +118,31 @@ func (w *treeWalk) move(v treeVisitor) bool {
 		if w.hasTakenOver {
 			return false
 		}
-		w.goToChild(w.at, nil)
+		w.above = append(w.above, family{parent: w.at})
+		w.goToNextChild(nil)
 	default:
-		parent := w.x.ParentBelowTop(w.at)
-		if parent == nil {
-			parent = w.root
+		if len(w.above) == 0 {
+			w.above = append(w.above, family{parent: cmp.Or(w.x.ParentBelowTop(w.at), w.root)})
 		}
-		w.goToChild(parent, w.at)
+		w.goToNextChild(w.at)
 	}
 	return true
 }
 
-func (w *treeWalk) goToChild(parent, behind *boardpb.Lease) {
-	child := w.x.NextChild(parent, behind)
-	if child.GetKey() == w.root.Key { // only a forged file has links in a circle
-		child = w.x.NextChild(parent, child)
+// goToNextChild goes to the child that follows behind in the nearest family, or else up to its parent.
+func (w *treeWalk) goToNextChild(behind *boardpb.Lease) {
+	f := &w.above[len(w.above)-1]
+	if len(f.next) == 0 && !f.isLast {
+		f.next = w.x.NextChildren(f.parent, behind, childrenAtOnce)
+		f.isLast = len(f.next) < childrenAtOnce
+		f.next = slices.DeleteFunc(f.next, func(key string) bool { return key == w.root.Key }) // only a forged file has links in a circle
 	}
-	w.at, w.stage, w.mark = child, entering, nil
-	if child == nil {
-		w.at, w.stage = parent, leaving
+	w.mark = nil
+	if len(f.next) == 0 {
+		w.at, w.stage, w.above = f.parent, leaving, w.above[:len(w.above)-1]
+		return
 	}
+	w.at, w.stage, f.next = w.x.Lease(f.next[0]), entering, f.next[1:]
 }
 
 // takeOverIfShared deals with a child that a job of another tree has posted too, and later, so that it links to that job.

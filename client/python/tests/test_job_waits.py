@@ -469,8 +469,8 @@ def test_an_answer_says_if_no_job_is_going_to_use_it(board, connect, caplog):
     connect(name="ann").answer("claims/q1", True)
     assert f"{PARENT} is cancelled" in caplog.text
     board.retry(PARENT, status="cancelled", forget_steps=True)
-    connect(name="ann").answer("claims/q2", True)
-    assert "no job waits for claims/q2" in caplog.text
+    with pytest.raises(raftboard.Refused, match="claims/q2 was cancelled"):  # the job has forgotten it
+        connect(name="ann").answer("claims/q2", True)
 
 
 def test_an_answer_does_not_approve_a_question_that_has_changed(board, connect):

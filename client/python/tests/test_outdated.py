@@ -76,6 +76,20 @@ def test_a_worker_that_is_stuck_behind_an_outdated_result_says_what_to_do(board)
         finish(board)
 
 
+def test_a_worker_that_is_stuck_behind_a_forgotten_child_says_what_to_do(board):
+    board.post("claims/parent", 1)
+    finish(board, lambda lease: board.post("claims/children/a", 1, child=True) and None)
+    board.work("claims/children/*", lambda lease: 1, until_empty=True)
+    board.retry("claims/parent", status="done")
+    finish(board)
+    board.post("claims/report", 30, needs=["claims/children/a"])
+    with pytest.raises(raftboard.Stuck, match=r"use claims/children/a as it is with board.accept_items"):
+        finish(board)
+    board.accept_items("claims/children/a")
+    finish(board)
+    assert board.result("claims/report") == 30
+
+
 def test_get_and_search_mark_an_outdated_result(board):
     assert board.get("claims/sum").outdated
     assert not board.get("claims/part").outdated

@@ -89,8 +89,8 @@ func Missing(gaps *boardpb.InputGaps) (sentences []string) {
 	say(gaps.GetPerhapsGone(), "1 input may have been removed before the job could read it", "up to %d inputs may have been removed before the job could read them")
 	say(gaps.GetParked(), "1 input is missing, because its item is parked", "%d inputs are missing, because their items are parked")
 	say(gaps.GetInvalidated(), "1 input is left out, because its result was invalidated", "%d inputs are left out, because their results were invalidated")
-	say(gaps.GetFeeders(), "a trigger may add to the input later, because 1 item that feeds it is unfinished",
-		"triggers may add to the input later, because %d items that feed them are unfinished")
+	say(gaps.GetFeeders(), "a trigger or a job may add to the input later, because 1 item that feeds it is unfinished",
+		"triggers or jobs may add to the input later, because %d items that feed them are unfinished")
 	return sentences
 }
 

@@ -62,6 +62,10 @@ func Cause(l *boardpb.Lease) string {
 		return "a trigger posted it for a record that was sent back or invalidated"
 	case l.GetLineage().GetWithdrawn() == boardpb.Lineage_WITHDRAWN_INPUT:
 		return "its input was invalidated, or cites a record that was"
+	case l.GetLineage().GetOutdatedJob() != "":
+		return "it descends from a job whose work is outdated"
+	case l.GetLineage().GetBeganEarly():
+		return "it began while a job was still posting its inputs"
 	case standing == lineage.NoResult:
 		return "its job has saved work that rests on " + source + " that no longer stands"
 	}

@@ -123,6 +123,21 @@ func CauseIsOutdated(v *boardpb.Lineage) bool {
 	return v.GetCauseItem() != "" && v.CauseItem == v.Gaps.GetOutdatedBy()
 }
 
+// OutdatedOrigin names the item from whose outdated result or work a trigger or a job has posted l, or is "". To redo l would not
+// mend that.
+func OutdatedOrigin(l *boardpb.Lease) string {
+	if CauseIsOutdated(l.Lineage) {
+		return l.Lineage.CauseItem
+	}
+	return l.Lineage.GetOutdatedJob()
+}
+
+// MayBeOrigin tells whether an item, which may be nil, is the one that OutdatedOrigin names for l, and not a later one under its key.
+func MayBeOrigin(origin, l *boardpb.Lease) bool {
+	// A child that another job has posted again keeps its own place, but links to that job.
+	return origin.GetPosted() && origin.PostedPos <= max(l.PostedPos, l.Lineage.GetParentPos())
+}
+
 // CauseIsDoubtful tells whether a trigger posted an item for a result that had a warning. The item's input is a copy of that
 // result, so the warning stays whatever happens to the item that made the result.
 func CauseIsDoubtful(l *boardpb.Lease) bool {

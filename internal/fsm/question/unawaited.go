@@ -25,6 +25,9 @@ func WhyUnawaited(b *state.Board, l *boardpb.Lease) *boardpb.Result {
 	if isAwaited {
 		return nil
 	}
+	if job := b.OutdatedJobWith(l.Key); job != nil {
+		jobs = append(jobs, askingJob{key: job.Key})
+	}
 	if len(jobs) == 0 {
 		return whyWithoutJob(l)
 	}

@@ -155,8 +155,8 @@ func TestAnAnswerSaysIfNoJobIsGoingToUseIt(t *testing.T) {
 		c.call(200, "POST /items/cancel", `{"key":"claims/a"}`)
 		c.call(200, "POST /items/answer", `{"key":"claims/q1","value":true}`, "Raftboard-As: ann").
 			want(`{"field":"job_stopped","message":"~claims/a is cancelled","hint":"~POST /items/retry"}`)
-		c.call(200, "POST /items/retry", `{"key":"claims/a","status":"cancelled","forget_steps":true}`)
 		c.call(409, "POST /items/answer", `{"key":"claims/q2@2","value":true}`, "Raftboard-As: ann").want(`{"field":"changed"}`)
-		c.call(200, "POST /items/answer", `{"key":"claims/q2@1","value":true}`, "Raftboard-As: ann").want(`{"field":"no_job"}`)
+		c.call(200, "POST /items/retry", `{"key":"claims/a","status":"cancelled","forget_steps":true}`)
+		c.call(409, "POST /items/answer", `{"key":"claims/q2@1","value":true}`, "Raftboard-As: ann").want(`{"reason":"~started afresh"}`)
 	})
 }

@@ -40,6 +40,18 @@ func shownLease(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
 		l = proto.CloneOf(l)
 		l.Lineage.Feeder = ""
 	}
+	if isHidden := func(pattern string) bool { return !b.Scope().Covers(pattern) }; slices.ContainsFunc(l.GetLineage().GetFeeds(), isHidden) {
+		l = proto.CloneOf(l)
+		l.Lineage.Feeds = slices.DeleteFunc(l.Lineage.Feeds, isHidden)
+	}
+	if job := l.GetLineage().GetOutdatedJob(); job != "" && !b.Scope().Covers(job) {
+		const anyItem = "**"
+		l = proto.CloneOf(l)
+		l.Lineage.OutdatedJob = anyItem
+		if l.Lineage.HeldUpBy == job {
+			l.Lineage.HeldUpBy = anyItem
+		}
+	}
 	return l
 }
 

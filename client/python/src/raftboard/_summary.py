@@ -60,7 +60,9 @@ def stranded_in(queue: Queue) -> int:
 
 def cause_of(row: Object) -> str:
     """Say in one word why an item holds up others."""
-    return "outdated" if row.get("standing") == "outdated" and not row.get("moot") else str(row["status"])
+    if row.get("standing") == "outdated" and not row.get("moot"):
+        return "outdated"
+    return "withdrawn" if row.get("moot") or row.get("held_up_by") else str(row["status"])
 
 
 def stuck_error(pattern: str, queue: Queue) -> Stuck:
@@ -70,6 +72,7 @@ def stuck_error(pattern: str, queue: Queue) -> Stuck:
         "or give up what needs it with board.cancel(dependents=True)",
         "blocked": "post the items that {} comes after, or say with board.finish_queue that none will come",
         "outdated": "redo {} with board.retry(outdated=True), or use it as it is with board.accept_items",
+        "withdrawn": "use {} as it is with board.accept_items, or cancel what is stuck; it came from withdrawn work",
     }
     causes = {cause: [row["key"] for row in queue.json["parked"] if cause_of(row) == cause] for cause in advice}
     hint = "; ".join(advice[status].format(", ".join(keys)) for status, keys in causes.items() if keys)

@@ -38,6 +38,9 @@ func StuckReason(item *boardpb.Lease) string {
 	if marktext.Standing(item) != "" {
 		return marktext.Cause(item)
 	}
+	if item.Lineage.GetHeldUpBy() != "" {
+		return "it was posted from outdated work of an item that is cancelled or gone"
+	}
 	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
 		return "it comes after a pattern that no item has matched"
 	}

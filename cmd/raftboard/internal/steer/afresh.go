@@ -25,11 +25,28 @@ func (a *app) unfinishedChildren(ctx context.Context, b *client.Board, s selecti
 	}
 	children, _ := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_CHILDREN, Key: s.Pattern, WithoutValues: true, WithoutDone: true})
 	for _, row := range children.GetItems() {
-		if row.Status != "parked" && row.Status != "cancelled" {
+		if hasEnded := slices.Contains([]string{"parked", "cancelled", "outdated", "invalidated"}, row.Status); !hasEnded {
 			keys = append(keys, row.Key)
 		}
 	}
 	return keys
+}
+
+// noteCancelledChildren names the children that a job has kept after its retry, and that will not run unless they are retried too.
+func (a *app) noteCancelledChildren(ctx context.Context, b *client.Board, s selection, total client.Steered) {
+	if !s.isKey() || s.DryRun || total.Changed == 0 {
+		return
+	}
+	children, _ := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_CHILDREN, Key: s.Pattern, WithoutValues: true, WithoutDone: true})
+	var keys []string
+	for _, row := range children.GetItems() {
+		if row.Status == "cancelled" {
+			keys = append(keys, row.Key)
+		}
+	}
+	if n := uint64(len(keys)); n > 0 {
+		a.console.Suggest("note: the retry leaves $count cancelled: $keys; to bring one back: {retry-cancelled $key}", countOfChildren(n), firstOf(keys, n), keys[0])
+	}
 }
 
 // noteEarlierChildren names the children that a job had before a change, if the change has made it start afresh.
@@ -43,6 +60,12 @@ func (a *app) noteEarlierChildren(ctx context.Context, b *client.Board, s select
 		return
 	}
 	n := uint64(len(before))
+	// Below feature level 7, the board leaves them. Unlike Get, this read waits until the change has reached the children.
+	query := &wirepb.LeasesQuery{Pattern: before[0], States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_PARKED}}
+	if cancelled, _, _ := b.Leases(ctx, query, client.ReadOptions{}); len(cancelled.GetLeases()) > 0 {
+		a.console.Warn("note: the job starts afresh, which has cancelled %s: %s", countOfChildren(n), firstOf(before, n))
+		return
+	}
 	a.console.Suggest("note: the job starts afresh, which leaves $count unfinished: $keys; to stop one: {cancel $key}",
 		countOfChildren(n), firstOf(before, n), before[0])
 }

@@ -56,6 +56,7 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 			mayRestart: true,
 			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
 				a.noteKeptFailures(kept, total)
+				a.noteCancelledChildren(ctx, b, s, total)
 				a.noteOutdated(s, total)
 				a.noteForgotten(ctx, b, s, total)
 				a.notePausingSlots(ctx, b, s)

@@ -157,7 +157,9 @@ func blockedNote(row *wirepb.LeaseRow) string {
 		after = "after " + board.SomeOf(l.GetAfter(), uint64(len(l.GetAfter())))
 	}
 	var outdated string
-	if source := l.GetLineage().GetHeldUpBy(); source != "" {
+	if job := l.GetLineage().GetOutdatedJob(); job != "" {
+		outdated = "the work of " + job + " is outdated"
+	} else if source := l.GetLineage().GetHeldUpBy(); source != "" {
 		outdated = "a result of " + source + " is outdated"
 	}
 	return attempttext.Join(needs, after, outdated)

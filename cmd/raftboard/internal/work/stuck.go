@@ -76,10 +76,10 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 		hints = append(hints, a.console.Hint("to bring a cancelled item back: {retry-cancelled $key}; to give up those that need it: {cancel-dependents $key}", key))
 	}
 	if blocked := keys[boardpb.ItemStatus_ITEM_STATUS_BLOCKED]; len(blocked) > 0 {
-		hints = append(hints, a.console.Hint("{why $key} shows the pattern that has no item yet", blocked[0]))
+		hints = append(hints, a.console.Hint("{why $key} shows what it waits for in vain", blocked[0]))
 	}
 	stuck := "blocked by a parked item"
-	if len(parked) < len(e.Causes) {
+	if len(parked) == 0 && e.Parked == 0 || len(parked) < len(e.Causes) {
 		stuck = "stuck"
 	}
 	var lines []string
