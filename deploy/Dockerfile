@@ -1,7 +1,7 @@
 # Build from the root of the repository: docker build -f deploy/Dockerfile -t raftboard:local .
 # It needs BuildKit, which defines BUILDPLATFORM: Docker 23 or newer with the buildx plugin. The legacy builder fails at FROM.
 # Go cross-compiles, so --platform linux/amd64,linux/arm64 needs no emulator.
-FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+FROM --platform=$BUILDPLATFORM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download && mkdir -p /out/empty

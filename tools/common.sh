@@ -31,8 +31,11 @@ packaged_tool() {
 # python_tools puts Python, its checkers, the libraries that we test against, and Node on PATH.
 python_tools() {
   conda_tools python python=3.11.17 pip=26.2.1 pytest=9.1.1 ruff=0.16.9 mypy=2.3.0 \
-    langgraph=1.1.3 langgraph-checkpoint=4.0.1 mcp=1.28.1 nodejs=24.16.0
+    langgraph=1.1.3 langgraph-checkpoint=4.0.1 mcp=1.28.1 nodejs=26.10.0
 }
+
+# node_tools puts the major version of Node.js on PATH that the TypeScript client requires, unless that is there already.
+node_tools() { [[ $(node --version 2>/dev/null) == v26.* ]] || conda_tools node nodejs=26.10.0; }
 
 # s3_tools puts SeaweedFS and rclone on PATH.
 s3_tools() { conda_tools s3 seaweedfs=4.18 rclone=1.73.3; }

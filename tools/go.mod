@@ -1,6 +1,6 @@
 module raftboard/tools
 
-go 1.26.7
+go 1.27.0
 
 tool google.golang.org/grpc/cmd/protoc-gen-go-grpc
 
@@ -9,5 +9,5 @@ require (
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261012220534-4341edf3f941 // indirect
 	google.golang.org/grpc v1.83.1 // indirect
 	google.golang.org/grpc/cmd/protoc-gen-go-grpc v1.6.2 // indirect
-	google.golang.org/protobuf v1.36.13-0.20261016172727-e9ee2a76ab8e // indirect
+	google.golang.org/protobuf v1.36.12 // indirect
 )

@@ -15,12 +15,9 @@ fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 programs=$(realpath "${PROGRAMS:-$work/programs}")
-mkdir "$programs" "$programs/bin"
+mkdir "$programs"
 
-# Python's environment has a newer Node.js than the TypeScript client is tested on.
-ln -s "$(python_tools && command -v python)" "$programs/bin/python"
-PATH=$programs/bin:$PATH
-[[ $(node --version 2>/dev/null) == v20.* ]] || conda_tools node nodejs=20.20.2
+python_tools
 conda_tools redis redis-server=8.8.0
 npm_tools bullmq $jobs/clients/bullmq
 bullmq_modules=$node_modules

@@ -5,7 +5,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
-packaged_tool golangci-lint 2.12.2 github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+# The linter must be built with the Go that go.mod requires, and conda-forge's is not.
+go_tool golangci-lint 2.16.0 github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
 status=0
 lint() {

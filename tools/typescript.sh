@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks and packs client/typescript, on the oldest Node.js that it supports.
+# Checks and packs client/typescript.
 #   tools/typescript.sh lint              Biome, and strict TypeScript on the package, its tests and the examples of its page
 #   tools/typescript.sh fix               format the sources
 #   tools/typescript.sh test [PATTERN]    test the packed package against real nodes
@@ -10,7 +10,7 @@ set -euo pipefail
 caller=$PWD
 cd "$(dirname "$0")/.."
 . tools/common.sh
-[[ $(node --version 2>/dev/null) == v20.* ]] || conda_tools node nodejs=20.20.2
+node_tools
 npm_tools typescript client/typescript
 root=$PWD
 

@@ -64,7 +64,7 @@ write_overlay() {
 }
 
 (($# >= 2)) || usage
-packages=(python=3.11.16 pytest=9.1.1 nodejs=20.20.0)
+packages=(python=3.11.16 pytest=9.1.1 nodejs=26.10.0)
 WINEPREFIX=$cache/wine-$(cksum <<<"${packages[*]}" | cut -d' ' -f1)
 export WINEPREFIX WINEDEBUG=-all WINEPATH="${WINEPATH:+$WINEPATH;}"'C:\tools;C:\tools\Library\bin'
 export WINEDLLOVERRIDES='mscoree,mshtml,winemenubuilder.exe=' # so that Wine downloads nothing, and adds no menus

@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # The tests make network namespaces, and need a first process that reaps the orphans of killed workers.
       options: --privileged --init
     steps:

@@ -44,6 +44,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...

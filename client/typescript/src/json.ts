@@ -1,5 +1,4 @@
 // JSON without the silent changes of JSON.stringify and JSON.parse.
-import { randomUUID } from "node:crypto";
 import { failure, Permanent, RaftboardError, RetryAfter } from "./errors.js";
 import type { Answer } from "./types.js";
 
@@ -69,7 +68,7 @@ export function encoding<T>(path: string, convert: () => T): T {
 
 /** Most of an answer is in its strings, so walking the parsed value is much quicker than searching its text. */
 function hasLargeNumber(parsed: unknown): boolean {
-  for (const left = [parsed]; left.length; ) {
+  for (const left = [parsed]; left.length;) {
     const value = left.pop();
     if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) return true;
     if (typeof value === "object" && value) for (const inner of Object.values(value)) left.push(inner);
@@ -81,10 +80,7 @@ function hasLargeNumber(parsed: unknown): boolean {
 export function decode(text: string): Answer {
   const parsed = JSON.parse(text);
   if (!hasLargeNumber(parsed) || !/[:,[\s]-?\d{16}/.test(text)) return parsed;
-  // In Node 20, a reviver does not get a number's digits. So each large integer first becomes a string with this prefix.
-  const mark = randomUUID();
-  const marked = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
-    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token,
+  return JSON.parse(text, (_, value, { source = "" }: { source?: string } = {}) =>
+    /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value,
   );
-  return JSON.parse(marked, (_, value) => (typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value));
 }

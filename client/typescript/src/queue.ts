@@ -37,7 +37,7 @@ function countAllDone(pattern: string, { counts, open, feeders, withdrawn }: Ans
 
 async function awaitEnd(session: Session, pattern: string, waitMs: number, call: Call): Promise<Answer> {
   const deadline = now() + waitMs;
-  for (let postedBefore = 0; ; ) {
+  for (let postedBefore = 0; ;) {
     const began = now();
     const queue = await countQueue(session, pattern, postedBefore, { ...call, persists: () => now() < deadline });
     const { left, open, feeders, counts, stuck } = queue;

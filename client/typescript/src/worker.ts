@@ -143,7 +143,7 @@ export class Worker {
   }
 
   async #serve(slot: Slot): Promise<void> {
-    for (let failures = 0; !this.#draining.aborted; ) {
+    for (let failures = 0; !this.#draining.aborted;) {
       try {
         let granted = await this.#acquire(slot);
         while (granted && !this.#draining.aborted) granted = await this.#attempt(granted, slot);
@@ -281,7 +281,7 @@ export class Worker {
   /** Notices a cancel between renewals, in one read for all jobs. */
   async #noticeEndings(call: Call): Promise<void> {
     const held = new Map([...this.#running].map(({ lease }) => [lease.grant.lease, lease]));
-    for (const handles = [...held.keys()]; handles.length; ) {
+    for (const handles = [...held.keys()]; handles.length;) {
       const body = { leases: handles.splice(0, 4096) };
       const { ended } = await this.session.send("POST", "claims/ended", { ...call, body, idempotencyKey: "", urgentMs: 1000 });
       for (const { lease, cause } of ended) held.get(lease)?.endedBy(cause);

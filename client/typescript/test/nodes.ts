@@ -122,7 +122,7 @@ export function startProgram(t: TestContext, env: NodeJS.ProcessEnv, code: strin
   t.after(() => child.kill("SIGKILL"));
   const reader = (stream: NodeJS.ReadableStream) => {
     const lines = createInterface(stream)[Symbol.asyncIterator]();
-    return async (): Promise<string> => (await lines.next()).value;
+    return async (): Promise<string> => (await lines.next()).value as string;
   };
   return { child, exit: once(child, "exit"), said: reader(child.stdout), warned: reader(child.stderr) };
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/format/jsonscan"

@@ -1,16 +1,15 @@
 package server
 
 import (
-	metrics "github.com/hashicorp/go-metrics/compat"
-	sink "github.com/hashicorp/go-metrics/compat/prometheus"
+	"github.com/hashicorp/go-metrics"
+	sink "github.com/hashicorp/go-metrics/prometheus"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 )
 
 // processMetrics returns a Prometheus registry with the metrics that exist once in a process: those of the Go
 // runtime, and those that the Raft library and its stores send to a global sink. Call it before the node
-// starts. The packages metrics and sink must both come from go-metrics/compat, as in the Raft library. With
-// any other, none of Raft's metrics would be exported.
+// starts.
 func processMetrics() (*prometheus.Registry, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

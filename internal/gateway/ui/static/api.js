@@ -69,7 +69,7 @@ export const behindProxy = () => proxied;
 /** Reads a body, and calls `onProgress` for each part of it. @param {Response} response @param {() => void} onProgress */
 async function textOf(response, onProgress) {
   const chunks = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let text = ""; ; ) {
+  for (let text = ""; ;) {
     onProgress();
     const chunk = await chunks?.read();
     if (!chunk || chunk.done) return text;
@@ -160,7 +160,7 @@ export async function readStart(session, ref, name, length) {
   const read = async ({ status, body }) => {
     const chunks = body?.getReader();
     if (status !== 206) [parts.length, got] = [0, 0]; // a proxy has dropped the Range header, so the file starts from its first byte again
-    for (const start = got; got < length; ) {
+    for (const start = got; got < length;) {
       const chunk = await chunks?.read().catch(() => undefined);
       if (!chunk?.value) {
         // The answer has ended. If it brought some bytes of the range, the loop below asks for the rest.
@@ -206,7 +206,7 @@ export async function watch(url, signal, changed) {
   if (!response.ok || !response.body) return;
   changed();
   const chunks = response.body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ""; ; ) {
+  for (let rest = ""; ;) {
     const silence = setTimeout(() => chunks.cancel(), STREAM_SILENCE_MS);
     const { value, done } = await chunks.read().finally(() => clearTimeout(silence));
     if (done) return;

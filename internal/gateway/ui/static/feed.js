@@ -47,7 +47,7 @@ export const KINDS = {
  */
 async function readWindow(get, filter, from, to) {
   const found = [];
-  for (let start = /** @type {Params} */ ({ from_rev: from }); ; ) {
+  for (let start = /** @type {Params} */ ({ from_rev: from }); ;) {
     /** @type {Answer<"getEvents">} */
     const page = await get("events", { ...filter, ...start, limit: 3 * PAGE });
     found.push(...page.events.filter((event) => event.rev <= to));
@@ -69,7 +69,7 @@ export async function readTail(get, filter, head, previous) {
   let to = head;
   const found = [];
   // The window grows while it holds few events, and shrinks when it holds too many.
-  for (let width = PAGE; to > floor && found.length < PAGE; ) {
+  for (let width = PAGE; to > floor && found.length < PAGE;) {
     width = Math.min(width, to - floor);
     try {
       const events = await readWindow(get, filter, to - width + 1, to);
