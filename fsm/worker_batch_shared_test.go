@@ -378,7 +378,7 @@ func TestAnItemThatABatchUnblocksHearsOfTheInputsThatItPushedOutAtLevel6(t *test
 			r.must(`board_set {name: "default" settings {namespaces {pattern: "claims/**" mode: MODE_LEASED keep_done: 4}}}`)
 			loop := r.open("w1", "n")
 			var steps []*boardpb.WorkStep
-			for _, key := range strings.Fields("a/1 a/2 a/3 c/1 c/2 c/3") {
+			for key := range strings.FieldsSeq("a/1 a/2 a/3 c/1 c/2 c/3") {
 				r.must(`set {key: "claims/%s" value: "1"}`, key)
 				steps = append(steps, stepOf(loop, &boardpb.Complete{Key: "claims/" + key, Generation: 1}))
 			}

@@ -69,7 +69,7 @@ func TestTheListOfWaitsIsBoundedAndCountsWhatItLeavesOut(t *testing.T) {
 	t.Parallel()
 	a := queueOfItems(t, 0).slot("a", "1", "policy {retry_for_ms: 60000}")
 	a.failMany(2000, "claims/a%d", "parked items must not use up the bound", true)
-	for _, letter := range strings.Split("ghijklmnopq", "") {
+	for letter := range strings.SplitSeq("ghijklmnopq", "") {
 		a.failMany(1, "claims/"+letter+"%d", "no "+letter, false)
 	}
 	a.failMany(2100, "claims/z%d", "HTTP 503", false)

@@ -110,7 +110,7 @@ func TestALockIsOneLockInEveryTimeZone(t *testing.T) {
 	ends := map[string]bool{}
 	for range c.nodes {
 		s := c.awaits("led and ready", ready(3))
-		for _, addr := range strings.Split(c.endpoints, ",") {
+		for addr := range strings.SplitSeq(c.endpoints, ",") {
 			var got lock
 			if err := json.Unmarshal([]byte(c.must("phase", "read", "research", "-o", "json", "--as", "w1", "--endpoints", addr)), &got); err != nil {
 				t.Fatal(err)

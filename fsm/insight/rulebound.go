@@ -3,6 +3,7 @@ package insight
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -79,10 +80,10 @@ func timeOfGrant(r *boardpb.QueueRule, n uint64, nowT int64) float64 {
 	rounds, place := (n-1)/places, (n-1)%places
 	var freeInMs int64
 	newer := uint64(0) // the newest grants hold the last places
-	for i := len(r.Grants) - 1; i >= 0; i-- {
-		newer += uint64(r.Grants[i].Count)
+	for _, v := range slices.Backward(r.Grants) {
+		newer += uint64(v.Count)
 		if place+newer >= places {
-			freeInMs = max(0, r.Grants[i].TMs+r.Rate.PerMs-nowT)
+			freeInMs = max(0, v.TMs+r.Rate.PerMs-nowT)
 			break
 		}
 	}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -70,11 +71,11 @@ func (c *sinceCheck) noneForgotten() bool {
 // versionsAreKnown tells whether the board still has each version of k after the rev, and the waiting loop wrote them all.
 func (c *sinceCheck) versionsAreKnown(k *Key) bool {
 	var e boardpb.Entry
-	for i := len(k.versions) - 1; i >= 0; i-- {
-		if k.versions[i].Rev <= c.rev {
+	for _, v := range slices.Backward(k.versions) {
+		if v.Rev <= c.rev {
 			return true
 		}
-		k.versions[i].readHeader(&e)
+		v.readHeader(&e)
 		if e.Loop != c.loop || !c.look() {
 			return false
 		}

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/internal/terms"
@@ -136,7 +134,7 @@ func (r *schedulesRun) meddle(ctx context.Context) error {
 }
 
 func (r *schedulesRun) setPaused(ctx context.Context, name string, paused bool) error {
-	return r.operator.add(ctx, &boardpb.TriggerAdd{Name: name, Schedule: &boardpb.Schedule{Paused: proto.Bool(paused)}})
+	return r.operator.add(ctx, &boardpb.TriggerAdd{Name: name, Schedule: &boardpb.Schedule{Paused: new(paused)}})
 }
 
 // allPosted tells whether each schedule has had an item for a time between since and now.

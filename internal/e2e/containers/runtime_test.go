@@ -70,7 +70,7 @@ func newSite(t *testing.T) *site {
 	n := machines.New(t, "workstation", "runtime")
 	s := &site{Network: n, t: t, workstation: n.On("workstation"), runtime: n.On("runtime"), reconcile: func() {}}
 	script := "mkdir /run/{tools,containers,volumes}\n"
-	for _, tool := range strings.Fields("docker-compose helm kubectl etcd kube-apiserver kube-controller-manager prometheus promtool") {
+	for tool := range strings.FieldsSeq("docker-compose helm kubectl etcd kube-apiserver kube-controller-manager prometheus promtool") {
 		path, err := exec.LookPath(tool)
 		if err != nil {
 			t.Fatalf("run this test with tools/deploy.sh test: %v", err)

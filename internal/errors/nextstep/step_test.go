@@ -16,7 +16,7 @@ var bareTool = regexp.MustCompile(`^(bb|mem|phase|msg)_`)
 func TestEveryRuleNamesKnownRefusalsAndArguments(t *testing.T) {
 	r := refusal{Result: &boardpb.Result{Missing: []string{"a"}}}
 	for _, rule := range rules {
-		for _, word := range strings.Fields(strings.ToUpper(rule.after)) {
+		for word := range strings.FieldsSeq(strings.ToUpper(rule.after)) {
 			if boardpb.Code_value["CODE_"+word]+boardpb.Outcome_value["OUTCOME_"+word] == 0 {
 				t.Errorf("%s is no code or outcome", word)
 			}

@@ -9,7 +9,7 @@ func TestALeanGrantCarriesItsInputOnceAndNamesItsLeaseFirst(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		input := `"` + strings.Repeat("x", 2000) + `"`
-		for _, name := range strings.Fields("a b c d e") {
+		for name := range strings.FieldsSeq("a b c d e") {
 			c.call(200, "POST /items", `{"items":[{"key":"claims/`+name+`","value":`+input+"}]}")
 		}
 		const next = `{"next":"claims/*","ttl_ms":9000}`

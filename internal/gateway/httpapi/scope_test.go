@@ -111,7 +111,7 @@ func fillForTwoTeams(c, red *session, busy bool) {
 	c.call(200, "POST /triggers", `{"name":"to-red","on":"claims/blue/feeds/*","event":"done","post":"claims/red/made-"}`)
 	c.call(200, "POST /triggers", `{"name":"from-red","on":"claims/*/watched","event":"done","post":"claims/blue/made-"}`)
 	c.call(200, "POST /triggers", `{"name":"stall","on":"claims/*/idle","event":"stalled","stalled_for_ms":60000,"post":"claims/blue/stall-"}`)
-	for _, key := range strings.Fields("blue/need blue/first blue/part/1 blue/feeds/1 blue/batched blue/copied blue/linked blue/awaited " +
+	for key := range strings.FieldsSeq("blue/need blue/first blue/part/1 blue/feeds/1 blue/batched blue/copied blue/linked blue/awaited " +
 		"red/alone red/pair-1 red/pair-2 red/for-all red/batched red/copied red/linked red/parent red/needed red/ready red/mine") {
 		post(key, "")
 	}
@@ -152,14 +152,14 @@ func fillForTwoTeams(c, red *session, busy bool) {
 	c.call(200, carrier.leaseRoute("report"), "{"+printed+"}")
 
 	if busy {
-		for _, key := range strings.Fields("blue/part/0 blue/part/2 blue/feeds/2 blue/watched blue/idle") {
+		for key := range strings.FieldsSeq("blue/part/0 blue/part/2 blue/feeds/2 blue/watched blue/idle") {
 			post(key, "")
 		}
 		post("blue/follower", `,"after":["claims/red/needed"]`)
-		for _, key := range strings.Fields("need first part/1") {
+		for key := range strings.FieldsSeq("need first part/1") {
 			claim("", "blue/"+key)
 		}
-		for _, key := range strings.Fields("part/2 watched awaited") {
+		for key := range strings.FieldsSeq("part/2 watched awaited") {
 			c.call(200, claim("", "blue/"+key).leaseRoute("complete"), `{"result":"task","report":{"counts":{"usd":1}}}`)
 		}
 		c.call(200, "POST /append/facts/a", `"task"`)

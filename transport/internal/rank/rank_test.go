@@ -77,7 +77,7 @@ func TestAShortListIsTheStartOfTheWholeOne(t *testing.T) {
 
 func TestTheSieveLosesNoFormOfAWord(t *testing.T) {
 	endings := strings.Fields("s es ed ing ly y ies ied ying e ie bility ble ational ization fulness ency iveness ally ously")
-	for _, root := range strings.Fields("d l t sk us ag tr happ capa rel gener hop fil sin ear") {
+	for root := range strings.FieldsSeq("d l t sk us ag tr happ capa rel gener hop fil sin ear") {
 		for _, a := range endings {
 			q := parse(root + a)
 			for _, b := range endings {

@@ -374,8 +374,7 @@ func startError(err error) error {
 
 // endError adds the hint for recovery to the error with which a running node has stopped by itself.
 func endError(err error) error {
-	var dir *node.DirError
-	if errors.As(err, &dir) {
+	if dir, ok := errors.AsType[*node.DirError](err); ok {
 		return &exitcode.Error{Status: exitcode.Other, Msg: dir.Error(), Hint: dir.Hint}
 	}
 	return err
