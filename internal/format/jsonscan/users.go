@@ -27,7 +27,13 @@ func DescribeError(err error) string {
 	}
 	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "an array", reflect.Bool: "true or false",
 		reflect.Struct: "an object", reflect.Float64: "a number"}
-	field := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:] // the last part of a path such as a.b.c
+	// The field is the last name in a path such as ops.1.needs.0, whose numbers are places in arrays.
+	field := ""
+	for part := range strings.SplitSeq(wrong.Field, ".") {
+		if _, err := strconv.Atoi(part); err != nil {
+			field = part
+		}
+	}
 	wanted := cmp.Or(kinds[wrong.Type.Kind()], "a whole number within its range")
 	return fmt.Sprintf("%s has a JSON %s in place of %s", cmp.Or(field, "it"), wrong.Value, wanted)
 }

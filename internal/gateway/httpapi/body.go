@@ -93,7 +93,9 @@ func checkJSON(body []byte) error {
 	case bytes.HasPrefix(body, []byte("\xff\xfe")) || bytes.HasPrefix(body, []byte("\xfe\xff")) || bytes.IndexByte(body[:min(2, len(body))], 0) >= 0:
 		res.Message = "the body looks like UTF-16 or UTF-32"
 	case malformed:
-		res.Offset = uint64(max(syntax.Offset-1, 0))
+		read := body[:min(int(syntax.Offset), len(body))] // it ends with the wrong character
+		_, size := utf8.DecodeLastRune(read)
+		res.Offset = uint64(len(read) - size)
 		res.Message = fmt.Sprintf("the body is not JSON at byte %d: %v", res.Offset, syntax)
 		res.Hint = `send one JSON value; text needs double quotes, as in "text"`
 	default: // the syntax is right, so some byte is not UTF-8

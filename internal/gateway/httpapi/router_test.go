@@ -61,6 +61,7 @@ func TestBadRequestsAreRefusedByName(t *testing.T) {
 			{400, "POST /report-conflict/draft", `{"version":null}`, `{"field":"version"}`},
 			{400, "POST /txn", `[]`, `{"field":"body"}`},
 			{400, "POST /txn", `{} {}`, `{"code":"bad_encoding","offset":3}`},
+			{400, "POST /txn", `{“ops”:[]}`, `{"code":"bad_encoding","offset":1}`},
 			{400, "POST /txn", "{\"\xe9\":1}", `{"detail":"~not UTF-8","offset":2}`},
 			{400, "POST /txn", "\xff\xfe{\x00}\x00", `{"detail":"~UTF-16"}`},
 			{400, "POST /txn", `{"ops":[],"ops":[]}`, `{"detail":"~repeated"}`},
