@@ -46,7 +46,11 @@ export function encode(value: unknown, path = "value", parents: unknown[] = []):
   return `{${text}}`;
 }
 
-export const isStream = (one: unknown) => Symbol.asyncIterator in Object(one) || "textStream" in Object(one);
+export function isStream(one: unknown): boolean {
+  // A Blob and a Response have a textStream too, as a method beside arrayBuffer.
+  const isStreamedAnswer = "textStream" in Object(one) && !("arrayBuffer" in Object(one));
+  return isStreamedAnswer || Symbol.asyncIterator in Object(one);
+}
 
 function adviceFor(value: unknown, parents: unknown[]): string {
   if ([value, ...parents].some(isStream)) return "read the stream to its end and use its data, as in await streamText(…).text";

@@ -46,7 +46,7 @@ describe("one process", { concurrency: 12, timeout: 180_000 }, () => {
   test("a worker that may not start a thread says what a blocked event loop costs, and works", async (t) => {
     const { board, env } = await freshBoard(node);
     await postItems(board, 1);
-    const NODE_OPTIONS = "--experimental-permission --allow-fs-read=* --no-warnings";
+    const NODE_OPTIONS = "--permission --allow-net --allow-fs-read=* --no-warnings";
     const { warned, exit } = startProgram(t, { ...env, NODE_OPTIONS }, `await board.work("claims/*", () => 1, { untilEmpty: true });`);
     assert.match(await warned(), /blocks the event loop.*ttlMs/);
     assert.deepEqual(await exit, [0, null]);
