@@ -194,7 +194,9 @@ func fieldsOf(line []byte) (fields map[string]json.RawMessage, flaw string) {
 		return nil, notOneObject
 	}
 	invalid := func(err error) string {
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		// A decoder that reads the line in one go knows better what it had expected than one that reads tokens.
+		err = cmp.Or(json.NewDecoder(bytes.NewReader(line)).Decode(new(json.RawMessage)), err)
+		if errors.Is(err, io.ErrUnexpectedEOF) {
 			return "ends in the middle of its JSON object"
 		}
 		return fmt.Sprintf("is not valid JSON (%v); print it with a JSON encoder such as json.dumps, and without NaN", err)

@@ -74,6 +74,8 @@ func TestEachLineOfABatchDecidesOnlyItsOwnItem(t *testing.T) {
 		{`{"key":"a","result":"` + strings.Repeat(huge, 17) + `"}`, "fail: " + ErrTooLong.Error(), ""},
 		{strings.Repeat(huge, 17), missing + ", and line 1 of the output is longer than", "xxx…"},
 		{"started\nloading" + `{"key":"a","result":1}`, "fail: line 2 of the output has text before its JSON object; log to stderr", "loading"},
+		{`{"key":"a","result":{"x":1}`, flawed + "ends in the middle of its JSON object", "line 1"},
+		{`{"key":"a",result:1}`, flawed + "is not valid JSON (invalid character 'r' looking for beginning of object key", "json.dumps"},
 		{`{'key': 'a', 'result': 1}`, missing + `, and line 1 of the output is not valid JSON (invalid character`, "json.dumps"},
 		{"loading\n" + `{"key":"a","result":1}`, "1", "loading"},
 		{"{\n  \"key\": \"a\",\n  \"result\": 1\n}", missing + ", and line 1 of the output is not one JSON object; print one a line, as jq -c", "line 4"},
