@@ -55,8 +55,8 @@ export class Capture {
     }
     if (typeof value === "string" && value.length >= SHARED_TEXT_LENGTH && !same) this.#places.set(value, path);
     if (!isObject(value) || parents.includes(value) || parents.length > MAX_DEPTH) return value;
-    // This makes `encode` refuse the stream itself. On a copy, it could not tell that this is a stream, and would give the wrong advice.
-    if (isStream(value)) encode(value, spell("step.value", path));
+    // This makes `encode` refuse the object itself. On a copy, it could not tell what this is.
+    if (isStream(value) || JSON.isRawJSON(value)) encode(value, spell("step.value", path));
     const prototype = Object.getPrototypeOf(value);
     if (![null, Object.prototype, Array.prototype].includes(prototype)) this.classes.set(prototype, path);
     const json = jsonOf(value, parents.at(-1));

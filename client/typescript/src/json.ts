@@ -33,6 +33,7 @@ export function encode(value: unknown, path = "value", parents: unknown[] = []):
   if (parents.includes(plain) || parents.length > MAX_DEPTH) throw refuse(path, "contains itself, or is nested too deeply", "flatten it");
   const inside = [...parents, plain];
   if (Array.isArray(plain)) return `[${Array.from(plain, (one, i) => encode(one, `${path}[${i}]`, inside)).join()}]`;
+  if (JSON.isRawJSON(plain)) throw refuse(path, "is raw JSON", "use a bigint for a large integer, and a string for an exact fraction");
   if (plain instanceof Promise) throw refuse(path, "has the type Promise", "await it");
   const type = plain?.constructor?.name;
   const members = Object.prototype.toString.call(plain) === "[object Object]" && Object.entries(plain as object);

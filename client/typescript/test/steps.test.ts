@@ -164,6 +164,7 @@ describe("the value of a step", { concurrency: 6, timeout: 180_000 }, () => {
   const refused: Record<string, [Run, RegExp]> = {
     "a stream": [(job) => job.step("s", answers.vercelStream), /read the stream to its end/],
     "a Response": [(job) => job.step("s", () => new Response("x")), /response.json/],
+    "raw JSON": [(job) => job.step("s", () => ({ id: JSON.rawJSON("12345678901234567890") })), /value.id.*use a bigint/],
     "a typed array": [(job) => job.step("s", () => ({ vector: new Float32Array(1) })), /value.vector.*Array.from/],
     "an Error, even if the job catches the refusal": [(job) => job.step("s", () => new Error("x")).catch(() => 1), /its message/],
     "a step whose toJSON throws": [(job) => job.step("s", () => ({ toJSON: () => assert.fail("broken") })), /broken/],
