@@ -35,7 +35,9 @@ func laterRoundPasses(t *testing.T) (passed bool) {
 			}()
 			return done
 		}
-		<-read()
+		if err := <-read(); err != nil {
+			t.Fatal(err)
+		}
 		c.Cut(1, 0, true)
 		c.Cut(2, 0, true)
 		first := read()

@@ -187,7 +187,10 @@ func TestATriggerIsNoWayAroundAKeyScope(t *testing.T) {
 			}
 			m.do(`complete {key: "` + lease.Key() + `" generation: 1 result: "1"}`)
 			ways["spared"] = fmt.Sprint(m.History(ctx, lease.Key(), 0, 2, now))
-			for item := range m.PartialResults(ctx, "claims/*", now) {
+			for item, err := range m.PartialResults(ctx, "claims/*", now) {
+				if err != nil {
+					t.Fatal(err)
+				}
 				ways["results"] += item.String()
 			}
 			for way, shown := range ways {

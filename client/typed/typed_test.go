@@ -41,7 +41,10 @@ func TestAJobResumesAndTheNextOneGetsItsResult(t *testing.T) {
 			return d, errors.New("it crashed")
 		}
 		for _, key := range job.Needs {
-			for before := range typed.Results[draft](ctx, board, key) {
+			for before, err := range typed.Results[draft](ctx, board, key) {
+				if err != nil {
+					return d, err
+				}
 				d.Text += before.Value.Text
 			}
 		}

@@ -103,7 +103,7 @@ func callInTime[T any](ctx context.Context, s *Store, call func(context.Context)
 		return value, err
 	case <-ctx.Done():
 		s.stuck.Add(1)
-		go func() { <-done; s.stuck.Add(-1) }()
+		go func() { <-done; s.stuck.Add(-1) }() //nolint:errcheck // nobody waits for its outcome any more
 		return none, context.Cause(ctx)
 	}
 }

@@ -243,7 +243,7 @@ func (p *pipe) finish(deadline time.Time, writers *platform.Group) (keptOpen boo
 	}
 	if errors.Is(p.Rest().SetReadDeadline(deadline), os.ErrNoDeadline) { // a pipe of Windows has no deadline, so its writers must end
 		kill := time.AfterFunc(time.Until(deadline), writers.Kill)
-		<-p.copied
+		<-p.copied //nolint:errcheck // without a deadline, its error says nothing about the writers
 		return !kill.Stop()
 	}
 	if err := <-p.copied; !errors.Is(err, os.ErrDeadlineExceeded) {
