@@ -64,7 +64,8 @@ write_overlay() {
 }
 
 (($# >= 2)) || usage
-packages=(python=3.11.16 pytest=9.1.1 nodejs=26.10.0)
+# Node.js 22 stands in for 26 here (see docs/testing.md).
+packages=(python=3.11.16 pytest=9.1.1 nodejs=22.22.2)
 WINEPREFIX=$cache/wine-$(cksum <<<"${packages[*]}" | cut -d' ' -f1)
 export WINEPREFIX WINEDEBUG=-all WINEPATH="${WINEPATH:+$WINEPATH;}"'C:\tools;C:\tools\Library\bin'
 export WINEDLLOVERRIDES='mscoree,mshtml,winemenubuilder.exe=' # so that Wine downloads nothing, and adds no menus

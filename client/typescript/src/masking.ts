@@ -16,7 +16,7 @@ const URL_PASSWORD = /:\/\/[^\s/:]*:([^\s/"]+)@/g;
 export function secretsIn(environment: Record<string, string | undefined>): string[] {
   // RAFTBOARD_MASK names further secret variables, with * as a wildcard.
   const patterns = (environment.RAFTBOARD_MASK ?? "").split(/[\s,]+/);
-  const namedByUser = new RegExp(`^(${patterns.map((one) => one.split("*").map(RegExp.escape).join(".*")).join("|")})$`, "i");
+  const namedByUser = new RegExp(`^(${patterns.map((one) => one.replace(/\W/g, (c) => (c === "*" ? ".*" : `\\${c}`))).join("|")})$`, "i");
   const values = Object.entries(environment).flatMap(([name, value = ""]) => {
     const looksSecret = SECRET_PART.test(name) || SECRET_WORD.test(name);
     const isSecret = (looksSecret && !PUBLIC_NAME.test(name)) || namedByUser.test(name);
