@@ -32,7 +32,7 @@ func editsBesideALock(w *world, flags string, how start) {
 		a.expect(a.hostTool("Edit", edit), w.board+"-other")
 		a.expect(a.hostTool("Write", object{"file_path": file("src/new/a.txt"), "content": "refused\n"}), w.board+"-other")
 		a.must("bb_lock", object{"paths": []string{"src/old.txt"}}, `held by `+w.board+"-other")
-		a.must("bb_lock", object{"paths": []string{"mine.txt"}}, `(?m)^locked`)
+		a.must("bb_lock", object{"paths": []string{"./mine.txt"}}, `(?m)^locked`)
 		a.hostTool("Write", object{"file_path": file(how.dir + "/mine.txt"), "content": "mine\n"})
 		if _, err := other.try("raftboard unlock src && raftboard send " + w.board + " 'It is yours.'"); err != nil {
 			a.fail("%v", err)
