@@ -2549,6 +2549,7 @@ type WorkersQuery struct {
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                    // "" is all
 	WindowMs      int64                  `protobuf:"varint,2,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"` // 10 minutes; from 1 second to 7 days
 	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`                       // workers: 100, at most 1000
+	Unserved      bool                   `protobuf:"varint,4,opt,name=unserved,proto3" json:"unserved,omitempty"`                 // also find the ready items that no worker takes, which may read all ready items
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2602,6 +2603,13 @@ func (x *WorkersQuery) GetLimit() uint32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *WorkersQuery) GetUnserved() bool {
+	if x != nil {
+		return x.Unserved
+	}
+	return false
 }
 
 // ActivityQuery asks for a time series of what happened to items, from the events that the board still has.
@@ -3363,14 +3371,16 @@ func (x *GraphEdge) GetAfter() bool {
 }
 
 type WorkersAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Workers       []*WorkerRow           `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"` // by name; if there are too many, those that were seen last
-	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
-	FromWallMs    int64                  `protobuf:"varint,3,opt,name=from_wall_ms,json=fromWallMs,proto3" json:"from_wall_ms,omitempty"` // the start of the window, or the later time from which the board has all events
-	NowWallMs     int64                  `protobuf:"varint,4,opt,name=now_wall_ms,json=nowWallMs,proto3" json:"now_wall_ms,omitempty"`
-	RetryWaits    *RetryWaits            `protobuf:"bytes,5,opt,name=retry_waits,json=retryWaits,proto3" json:"retry_waits,omitempty"` // absent if there are none
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Workers          []*WorkerRow           `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"` // by name; if there are too many, those that were seen last
+	Total            uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
+	FromWallMs       int64                  `protobuf:"varint,3,opt,name=from_wall_ms,json=fromWallMs,proto3" json:"from_wall_ms,omitempty"` // the start of the window, or the later time from which the board has all events
+	NowWallMs        int64                  `protobuf:"varint,4,opt,name=now_wall_ms,json=nowWallMs,proto3" json:"now_wall_ms,omitempty"`
+	RetryWaits       *RetryWaits            `protobuf:"bytes,5,opt,name=retry_waits,json=retryWaits,proto3" json:"retry_waits,omitempty"`                    // absent if there are none
+	Unserved         []*Unserved            `protobuf:"bytes,6,rep,name=unserved,proto3" json:"unserved,omitempty"`                                          // if asked for: at most 100, the largest first
+	UnservedUnlisted uint64                 `protobuf:"varint,7,opt,name=unserved_unlisted,json=unservedUnlisted,proto3" json:"unserved_unlisted,omitempty"` // how many further groups there are
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *WorkersAnswer) Reset() {
@@ -3438,6 +3448,89 @@ func (x *WorkersAnswer) GetRetryWaits() *RetryWaits {
 	return nil
 }
 
+func (x *WorkersAnswer) GetUnserved() []*Unserved {
+	if x != nil {
+		return x.Unserved
+	}
+	return nil
+}
+
+func (x *WorkersAnswer) GetUnservedUnlisted() uint64 {
+	if x != nil {
+		return x.UnservedUnlisted
+	}
+	return 0
+}
+
+// Unserved is the ready items of one namespace and one assignee that no worker takes. Questions and paused items are left out.
+type Unserved struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`   // a worker with this pattern would take them all
+	Assignee      string                 `protobuf:"bytes,2,opt,name=assignee,proto3" json:"assignee,omitempty"` // the name that this worker needs, if any
+	Items         uint64                 `protobuf:"varint,3,opt,name=items,proto3" json:"items,omitempty"`
+	FirstKey      string                 `protobuf:"bytes,4,opt,name=first_key,json=firstKey,proto3" json:"first_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Unserved) Reset() {
+	*x = Unserved{}
+	mi := &file_transport_pb_service_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Unserved) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Unserved) ProtoMessage() {}
+
+func (x *Unserved) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Unserved.ProtoReflect.Descriptor instead.
+func (*Unserved) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Unserved) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *Unserved) GetAssignee() string {
+	if x != nil {
+		return x.Assignee
+	}
+	return ""
+}
+
+func (x *Unserved) GetItems() uint64 {
+	if x != nil {
+		return x.Items
+	}
+	return 0
+}
+
+func (x *Unserved) GetFirstKey() string {
+	if x != nil {
+		return x.FirstKey
+	}
+	return ""
+}
+
 type WorkerRow struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Name            string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -3457,7 +3550,7 @@ type WorkerRow struct {
 
 func (x *WorkerRow) Reset() {
 	*x = WorkerRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3469,7 +3562,7 @@ func (x *WorkerRow) String() string {
 func (*WorkerRow) ProtoMessage() {}
 
 func (x *WorkerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3482,7 +3575,7 @@ func (x *WorkerRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRow.ProtoReflect.Descriptor instead.
 func (*WorkerRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WorkerRow) GetName() string {
@@ -3575,7 +3668,7 @@ type ActivityAnswer struct {
 
 func (x *ActivityAnswer) Reset() {
 	*x = ActivityAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3587,7 +3680,7 @@ func (x *ActivityAnswer) String() string {
 func (*ActivityAnswer) ProtoMessage() {}
 
 func (x *ActivityAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3600,7 +3693,7 @@ func (x *ActivityAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityAnswer.ProtoReflect.Descriptor instead.
 func (*ActivityAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ActivityAnswer) GetPoints() []*ActivityPoint {
@@ -3656,7 +3749,7 @@ type ActivityPoint struct {
 
 func (x *ActivityPoint) Reset() {
 	*x = ActivityPoint{}
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3668,7 +3761,7 @@ func (x *ActivityPoint) String() string {
 func (*ActivityPoint) ProtoMessage() {}
 
 func (x *ActivityPoint) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3681,7 +3774,7 @@ func (x *ActivityPoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityPoint.ProtoReflect.Descriptor instead.
 func (*ActivityPoint) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ActivityPoint) GetWallMs() int64 {
@@ -3756,7 +3849,7 @@ type ForecastAnswer struct {
 
 func (x *ForecastAnswer) Reset() {
 	*x = ForecastAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3768,7 +3861,7 @@ func (x *ForecastAnswer) String() string {
 func (*ForecastAnswer) ProtoMessage() {}
 
 func (x *ForecastAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3781,7 +3874,7 @@ func (x *ForecastAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastAnswer.ProtoReflect.Descriptor instead.
 func (*ForecastAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ForecastAnswer) GetQueues() []*Forecast {
@@ -3806,7 +3899,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3818,7 +3911,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3831,7 +3924,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Forecast) GetPattern() string {
@@ -3893,7 +3986,7 @@ type DesksQuery struct {
 
 func (x *DesksQuery) Reset() {
 	*x = DesksQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3905,7 +3998,7 @@ func (x *DesksQuery) String() string {
 func (*DesksQuery) ProtoMessage() {}
 
 func (x *DesksQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3918,7 +4011,7 @@ func (x *DesksQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksQuery.ProtoReflect.Descriptor instead.
 func (*DesksQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DesksQuery) GetAfter() string {
@@ -3938,7 +4031,7 @@ type DesksAnswer struct {
 
 func (x *DesksAnswer) Reset() {
 	*x = DesksAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3950,7 +4043,7 @@ func (x *DesksAnswer) String() string {
 func (*DesksAnswer) ProtoMessage() {}
 
 func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3963,7 +4056,7 @@ func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksAnswer.ProtoReflect.Descriptor instead.
 func (*DesksAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DesksAnswer) GetDesks() []string {
@@ -3988,7 +4081,7 @@ type DescribeQuery struct {
 
 func (x *DescribeQuery) Reset() {
 	*x = DescribeQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4000,7 +4093,7 @@ func (x *DescribeQuery) String() string {
 func (*DescribeQuery) ProtoMessage() {}
 
 func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4013,7 +4106,7 @@ func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeQuery.ProtoReflect.Descriptor instead.
 func (*DescribeQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
 }
 
 type StatsQuery struct {
@@ -4025,7 +4118,7 @@ type StatsQuery struct {
 
 func (x *StatsQuery) Reset() {
 	*x = StatsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4037,7 +4130,7 @@ func (x *StatsQuery) String() string {
 func (*StatsQuery) ProtoMessage() {}
 
 func (x *StatsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4050,7 +4143,7 @@ func (x *StatsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsQuery.ProtoReflect.Descriptor instead.
 func (*StatsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *StatsQuery) GetRoom() bool {
@@ -4068,7 +4161,7 @@ type BoardsQuery struct {
 
 func (x *BoardsQuery) Reset() {
 	*x = BoardsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4080,7 +4173,7 @@ func (x *BoardsQuery) String() string {
 func (*BoardsQuery) ProtoMessage() {}
 
 func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4093,7 +4186,7 @@ func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsQuery.ProtoReflect.Descriptor instead.
 func (*BoardsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
 }
 
 // ViewQuery asks for what others wrote, as text within a budget, for the calling principal.
@@ -4112,7 +4205,7 @@ type ViewQuery struct {
 
 func (x *ViewQuery) Reset() {
 	*x = ViewQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4124,7 +4217,7 @@ func (x *ViewQuery) String() string {
 func (*ViewQuery) ProtoMessage() {}
 
 func (x *ViewQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4137,7 +4230,7 @@ func (x *ViewQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewQuery.ProtoReflect.Descriptor instead.
 func (*ViewQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ViewQuery) GetSubscribe() []string {
@@ -4200,7 +4293,7 @@ type TraceQuery struct {
 
 func (x *TraceQuery) Reset() {
 	*x = TraceQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4212,7 +4305,7 @@ func (x *TraceQuery) String() string {
 func (*TraceQuery) ProtoMessage() {}
 
 func (x *TraceQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4225,7 +4318,7 @@ func (x *TraceQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceQuery.ProtoReflect.Descriptor instead.
 func (*TraceQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *TraceQuery) GetRef() string {
@@ -4266,7 +4359,7 @@ type ContentQuery struct {
 
 func (x *ContentQuery) Reset() {
 	*x = ContentQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4278,7 +4371,7 @@ func (x *ContentQuery) String() string {
 func (*ContentQuery) ProtoMessage() {}
 
 func (x *ContentQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4291,7 +4384,7 @@ func (x *ContentQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentQuery.ProtoReflect.Descriptor instead.
 func (*ContentQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ContentQuery) GetKey() string {
@@ -4363,7 +4456,7 @@ type DiffQuery struct {
 
 func (x *DiffQuery) Reset() {
 	*x = DiffQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4375,7 +4468,7 @@ func (x *DiffQuery) String() string {
 func (*DiffQuery) ProtoMessage() {}
 
 func (x *DiffQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4388,7 +4481,7 @@ func (x *DiffQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffQuery.ProtoReflect.Descriptor instead.
 func (*DiffQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DiffQuery) GetPattern() string {
@@ -4435,7 +4528,7 @@ type WhyQuery struct {
 
 func (x *WhyQuery) Reset() {
 	*x = WhyQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4447,7 +4540,7 @@ func (x *WhyQuery) String() string {
 func (*WhyQuery) ProtoMessage() {}
 
 func (x *WhyQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4460,7 +4553,7 @@ func (x *WhyQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyQuery.ProtoReflect.Descriptor instead.
 func (*WhyQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *WhyQuery) GetKey() string {
@@ -4479,7 +4572,7 @@ type WhoReadQuery struct {
 
 func (x *WhoReadQuery) Reset() {
 	*x = WhoReadQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4491,7 +4584,7 @@ func (x *WhoReadQuery) String() string {
 func (*WhoReadQuery) ProtoMessage() {}
 
 func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4504,7 +4597,7 @@ func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadQuery.ProtoReflect.Descriptor instead.
 func (*WhoReadQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *WhoReadQuery) GetRef() string {
@@ -4525,7 +4618,7 @@ type LoopQuery struct {
 
 func (x *LoopQuery) Reset() {
 	*x = LoopQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4537,7 +4630,7 @@ func (x *LoopQuery) String() string {
 func (*LoopQuery) ProtoMessage() {}
 
 func (x *LoopQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4550,7 +4643,7 @@ func (x *LoopQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopQuery.ProtoReflect.Descriptor instead.
 func (*LoopQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *LoopQuery) GetLoop() string {
@@ -4584,7 +4677,7 @@ type PhaseQuery struct {
 
 func (x *PhaseQuery) Reset() {
 	*x = PhaseQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4596,7 +4689,7 @@ func (x *PhaseQuery) String() string {
 func (*PhaseQuery) ProtoMessage() {}
 
 func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4609,7 +4702,7 @@ func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseQuery.ProtoReflect.Descriptor instead.
 func (*PhaseQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PhaseQuery) GetPhase() string {
@@ -4639,7 +4732,7 @@ type ConflictsQuery struct {
 
 func (x *ConflictsQuery) Reset() {
 	*x = ConflictsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4651,7 +4744,7 @@ func (x *ConflictsQuery) String() string {
 func (*ConflictsQuery) ProtoMessage() {}
 
 func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4664,7 +4757,7 @@ func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsQuery.ProtoReflect.Descriptor instead.
 func (*ConflictsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ConflictsQuery) GetPhase() string {
@@ -4707,7 +4800,7 @@ type DetectQuery struct {
 
 func (x *DetectQuery) Reset() {
 	*x = DetectQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4719,7 +4812,7 @@ func (x *DetectQuery) String() string {
 func (*DetectQuery) ProtoMessage() {}
 
 func (x *DetectQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4732,7 +4825,7 @@ func (x *DetectQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectQuery.ProtoReflect.Descriptor instead.
 func (*DetectQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DetectQuery) GetPhase() string {
@@ -4767,7 +4860,7 @@ type PhasesQuery struct {
 
 func (x *PhasesQuery) Reset() {
 	*x = PhasesQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4779,7 +4872,7 @@ func (x *PhasesQuery) String() string {
 func (*PhasesQuery) ProtoMessage() {}
 
 func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4792,7 +4885,7 @@ func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesQuery.ProtoReflect.Descriptor instead.
 func (*PhasesQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PhasesQuery) GetAfter() string {
@@ -4825,7 +4918,7 @@ type ExecutionsQuery struct {
 
 func (x *ExecutionsQuery) Reset() {
 	*x = ExecutionsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4837,7 +4930,7 @@ func (x *ExecutionsQuery) String() string {
 func (*ExecutionsQuery) ProtoMessage() {}
 
 func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4850,7 +4943,7 @@ func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsQuery.ProtoReflect.Descriptor instead.
 func (*ExecutionsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
 }
 
 type ExecutionsAnswer struct {
@@ -4862,7 +4955,7 @@ type ExecutionsAnswer struct {
 
 func (x *ExecutionsAnswer) Reset() {
 	*x = ExecutionsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4874,7 +4967,7 @@ func (x *ExecutionsAnswer) String() string {
 func (*ExecutionsAnswer) ProtoMessage() {}
 
 func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4887,7 +4980,7 @@ func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsAnswer.ProtoReflect.Descriptor instead.
 func (*ExecutionsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ExecutionsAnswer) GetExecutions() []*pb.Execution {
@@ -4909,7 +5002,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4921,7 +5014,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4934,7 +5027,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AuditQuery) GetPhase() string {
@@ -5034,7 +5127,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5046,7 +5139,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5059,7 +5152,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ReadResponse) GetFailure() *pb.Result {
@@ -5990,7 +6083,7 @@ type GetAnswer struct {
 
 func (x *GetAnswer) Reset() {
 	*x = GetAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6002,7 +6095,7 @@ func (x *GetAnswer) String() string {
 func (*GetAnswer) ProtoMessage() {}
 
 func (x *GetAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6015,7 +6108,7 @@ func (x *GetAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAnswer.ProtoReflect.Descriptor instead.
 func (*GetAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *GetAnswer) GetEntry() *pb.Entry {
@@ -6072,7 +6165,7 @@ type HistoryAnswer struct {
 
 func (x *HistoryAnswer) Reset() {
 	*x = HistoryAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6084,7 +6177,7 @@ func (x *HistoryAnswer) String() string {
 func (*HistoryAnswer) ProtoMessage() {}
 
 func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6097,7 +6190,7 @@ func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryAnswer.ProtoReflect.Descriptor instead.
 func (*HistoryAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *HistoryAnswer) GetEntries() []*pb.Entry {
@@ -6149,7 +6242,7 @@ type ListItem struct {
 
 func (x *ListItem) Reset() {
 	*x = ListItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6161,7 +6254,7 @@ func (x *ListItem) String() string {
 func (*ListItem) ProtoMessage() {}
 
 func (x *ListItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6174,7 +6267,7 @@ func (x *ListItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListItem.ProtoReflect.Descriptor instead.
 func (*ListItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListItem) GetKey() string {
@@ -6279,7 +6372,7 @@ type ListAnswer struct {
 
 func (x *ListAnswer) Reset() {
 	*x = ListAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6291,7 +6384,7 @@ func (x *ListAnswer) String() string {
 func (*ListAnswer) ProtoMessage() {}
 
 func (x *ListAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6304,7 +6397,7 @@ func (x *ListAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAnswer.ProtoReflect.Descriptor instead.
 func (*ListAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListAnswer) GetItems() []*ListItem {
@@ -6340,7 +6433,7 @@ type DumpAnswer struct {
 
 func (x *DumpAnswer) Reset() {
 	*x = DumpAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6352,7 +6445,7 @@ func (x *DumpAnswer) String() string {
 func (*DumpAnswer) ProtoMessage() {}
 
 func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6365,7 +6458,7 @@ func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DumpAnswer.ProtoReflect.Descriptor instead.
 func (*DumpAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DumpAnswer) GetEntries() []*pb.Entry {
@@ -6406,7 +6499,7 @@ type LeasesAnswer struct {
 
 func (x *LeasesAnswer) Reset() {
 	*x = LeasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6418,7 +6511,7 @@ func (x *LeasesAnswer) String() string {
 func (*LeasesAnswer) ProtoMessage() {}
 
 func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6431,7 +6524,7 @@ func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesAnswer.ProtoReflect.Descriptor instead.
 func (*LeasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *LeasesAnswer) GetLeases() []*LeaseRow {
@@ -6468,7 +6561,7 @@ type LeaseRow struct {
 
 func (x *LeaseRow) Reset() {
 	*x = LeaseRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6480,7 +6573,7 @@ func (x *LeaseRow) String() string {
 func (*LeaseRow) ProtoMessage() {}
 
 func (x *LeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6493,7 +6586,7 @@ func (x *LeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRow.ProtoReflect.Descriptor instead.
 func (*LeaseRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *LeaseRow) GetLease() *pb.Lease {
@@ -6603,7 +6696,7 @@ type QueueAnswer struct {
 
 func (x *QueueAnswer) Reset() {
 	*x = QueueAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6615,7 +6708,7 @@ func (x *QueueAnswer) String() string {
 func (*QueueAnswer) ProtoMessage() {}
 
 func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6628,7 +6721,7 @@ func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueAnswer.ProtoReflect.Descriptor instead.
 func (*QueueAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *QueueAnswer) GetCounts() *pb.NamespaceCounts {
@@ -6725,7 +6818,7 @@ type Withdrawn struct {
 
 func (x *Withdrawn) Reset() {
 	*x = Withdrawn{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6737,7 +6830,7 @@ func (x *Withdrawn) String() string {
 func (*Withdrawn) ProtoMessage() {}
 
 func (x *Withdrawn) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6750,7 +6843,7 @@ func (x *Withdrawn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Withdrawn.ProtoReflect.Descriptor instead.
 func (*Withdrawn) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Withdrawn) GetOutdated() uint64 {
@@ -6807,7 +6900,7 @@ type Stranded struct {
 
 func (x *Stranded) Reset() {
 	*x = Stranded{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6819,7 +6912,7 @@ func (x *Stranded) String() string {
 func (*Stranded) ProtoMessage() {}
 
 func (x *Stranded) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6832,7 +6925,7 @@ func (x *Stranded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stranded.ProtoReflect.Descriptor instead.
 func (*Stranded) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Stranded) GetItems() uint64 {
@@ -6872,7 +6965,7 @@ type Feeders struct {
 
 func (x *Feeders) Reset() {
 	*x = Feeders{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6884,7 +6977,7 @@ func (x *Feeders) String() string {
 func (*Feeders) ProtoMessage() {}
 
 func (x *Feeders) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6897,7 +6990,7 @@ func (x *Feeders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Feeders.ProtoReflect.Descriptor instead.
 func (*Feeders) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Feeders) GetAwaited() uint64 {
@@ -6963,7 +7056,7 @@ type ResultsAnswer struct {
 
 func (x *ResultsAnswer) Reset() {
 	*x = ResultsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6975,7 +7068,7 @@ func (x *ResultsAnswer) String() string {
 func (*ResultsAnswer) ProtoMessage() {}
 
 func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6988,7 +7081,7 @@ func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
 func (*ResultsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ResultsAnswer) GetItems() []*ItemResult {
@@ -7039,7 +7132,7 @@ type RemovedCount struct {
 
 func (x *RemovedCount) Reset() {
 	*x = RemovedCount{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7051,7 +7144,7 @@ func (x *RemovedCount) String() string {
 func (*RemovedCount) ProtoMessage() {}
 
 func (x *RemovedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7064,7 +7157,7 @@ func (x *RemovedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedCount.ProtoReflect.Descriptor instead.
 func (*RemovedCount) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RemovedCount) GetAtLeast() uint64 {
@@ -7128,7 +7221,7 @@ type ItemResult struct {
 
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7140,7 +7233,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7153,7 +7246,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -7378,7 +7471,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7390,7 +7483,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7403,7 +7496,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -7447,7 +7540,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7459,7 +7552,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7472,7 +7565,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -7532,7 +7625,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7544,7 +7637,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7557,7 +7650,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -7677,7 +7770,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7689,7 +7782,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7702,7 +7795,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Room) GetBoardBytes() uint64 {
@@ -7770,7 +7863,7 @@ type RoomUse struct {
 
 func (x *RoomUse) Reset() {
 	*x = RoomUse{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7782,7 +7875,7 @@ func (x *RoomUse) String() string {
 func (*RoomUse) ProtoMessage() {}
 
 func (x *RoomUse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7795,7 +7888,7 @@ func (x *RoomUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
 func (*RoomUse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RoomUse) GetPrincipal() string {
@@ -7859,7 +7952,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7871,7 +7964,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7884,7 +7977,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -7931,7 +8024,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7943,7 +8036,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7956,7 +8049,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -8027,7 +8120,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8039,7 +8132,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8052,7 +8145,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -8093,7 +8186,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8105,7 +8198,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8118,7 +8211,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -8154,7 +8247,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8166,7 +8259,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8179,7 +8272,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *BoardRow) GetName() string {
@@ -8275,7 +8368,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8287,7 +8380,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8300,7 +8393,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -8388,7 +8481,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8400,7 +8493,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8413,7 +8506,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -8564,7 +8657,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8576,7 +8669,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8589,7 +8682,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -8647,7 +8740,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8659,7 +8752,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8672,7 +8765,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -8726,7 +8819,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8738,7 +8831,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8751,7 +8844,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -8814,7 +8907,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8826,7 +8919,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8839,7 +8932,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -8881,7 +8974,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8893,7 +8986,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8906,7 +8999,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -8982,7 +9075,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8994,7 +9087,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9007,7 +9100,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -9035,7 +9128,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9047,7 +9140,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9060,7 +9153,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -9098,7 +9191,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9110,7 +9203,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9123,7 +9216,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -9167,7 +9260,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9179,7 +9272,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9192,7 +9285,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -9238,7 +9331,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9250,7 +9343,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9263,7 +9356,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -9325,7 +9418,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9337,7 +9430,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9350,7 +9443,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -9378,7 +9471,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9390,7 +9483,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9403,7 +9496,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -9446,7 +9539,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9458,7 +9551,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9471,7 +9564,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -9573,7 +9666,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9585,7 +9678,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9598,7 +9691,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 type SessionResponse struct {
@@ -9626,7 +9719,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9638,7 +9731,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9651,7 +9744,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -9755,7 +9848,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9767,7 +9860,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9780,7 +9873,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -9818,7 +9911,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9830,7 +9923,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9843,7 +9936,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -9971,7 +10064,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9983,7 +10076,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9996,7 +10089,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -10134,7 +10227,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10146,7 +10239,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10159,7 +10252,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -10187,7 +10280,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10199,7 +10292,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10212,7 +10305,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -10242,7 +10335,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10254,7 +10347,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10267,7 +10360,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -10307,7 +10400,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10319,7 +10412,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10332,7 +10425,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -10351,7 +10444,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10363,7 +10456,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10376,7 +10469,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -10398,7 +10491,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10410,7 +10503,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10423,7 +10516,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -10463,7 +10556,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10475,7 +10568,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10488,7 +10581,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -10509,7 +10602,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10521,7 +10614,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10534,7 +10627,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -10574,7 +10667,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10586,7 +10679,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10599,7 +10692,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -10688,7 +10781,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10700,7 +10793,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10713,7 +10806,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -10774,7 +10867,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10786,7 +10879,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10799,7 +10892,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -10820,7 +10913,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10832,7 +10925,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10845,7 +10938,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -10878,7 +10971,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10890,7 +10983,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10903,7 +10996,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -10938,7 +11031,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10950,7 +11043,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10963,7 +11056,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -11101,7 +11194,7 @@ type MemoryBudget struct {
 
 func (x *MemoryBudget) Reset() {
 	*x = MemoryBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11113,7 +11206,7 @@ func (x *MemoryBudget) String() string {
 func (*MemoryBudget) ProtoMessage() {}
 
 func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11126,7 +11219,7 @@ func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
 func (*MemoryBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *MemoryBudget) GetBudgetBytes() uint64 {
@@ -11195,7 +11288,7 @@ type DiskBudget struct {
 
 func (x *DiskBudget) Reset() {
 	*x = DiskBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11207,7 +11300,7 @@ func (x *DiskBudget) String() string {
 func (*DiskBudget) ProtoMessage() {}
 
 func (x *DiskBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11220,7 +11313,7 @@ func (x *DiskBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskBudget.ProtoReflect.Descriptor instead.
 func (*DiskBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *DiskBudget) GetBudgetBytes() uint64 {
@@ -11328,7 +11421,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11340,7 +11433,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11353,7 +11446,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *NodeState) GetId() string {
@@ -11655,7 +11748,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11667,7 +11760,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11680,7 +11773,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RoundTrip) GetNodeId() string {
@@ -11723,7 +11816,7 @@ type BackupState struct {
 
 func (x *BackupState) Reset() {
 	*x = BackupState{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11735,7 +11828,7 @@ func (x *BackupState) String() string {
 func (*BackupState) ProtoMessage() {}
 
 func (x *BackupState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11748,7 +11841,7 @@ func (x *BackupState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupState.ProtoReflect.Descriptor instead.
 func (*BackupState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *BackupState) GetEveryMs() int64 {
@@ -11829,7 +11922,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11841,7 +11934,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11854,7 +11947,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 type NodesResponse struct {
@@ -11866,7 +11959,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11878,7 +11971,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11891,7 +11984,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -11910,7 +12003,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11922,7 +12015,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11935,7 +12028,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *AddRequest) GetName() string {
@@ -11954,7 +12047,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11966,7 +12059,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11979,7 +12072,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -11999,7 +12092,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12011,7 +12104,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12024,7 +12117,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -12050,7 +12143,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12062,7 +12155,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12075,7 +12168,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -12094,7 +12187,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12106,7 +12199,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12119,7 +12212,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -12138,7 +12231,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12150,7 +12243,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12163,7 +12256,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -12182,7 +12275,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12194,7 +12287,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12207,7 +12300,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -12226,7 +12319,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12238,7 +12331,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12251,7 +12344,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -12270,7 +12363,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12282,7 +12375,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12295,7 +12388,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -12314,7 +12407,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12326,7 +12419,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12339,7 +12432,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -12362,7 +12455,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12374,7 +12467,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12387,7 +12480,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -12438,7 +12531,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12450,7 +12543,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12463,7 +12556,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -12510,7 +12603,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12522,7 +12615,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12535,7 +12628,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -12556,7 +12649,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12568,7 +12661,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12581,7 +12674,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -12613,7 +12706,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12625,7 +12718,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12638,7 +12731,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 type MembersResponse struct {
@@ -12659,7 +12752,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12671,7 +12764,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12684,7 +12777,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -12768,7 +12861,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12780,7 +12873,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12793,7 +12886,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -12830,7 +12923,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12842,7 +12935,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12855,7 +12948,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -12910,7 +13003,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12922,7 +13015,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12935,7 +13028,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -13012,7 +13105,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13024,7 +13117,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13037,7 +13130,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -13072,7 +13165,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13084,7 +13177,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13097,7 +13190,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -13133,7 +13226,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13145,7 +13238,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13158,7 +13251,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -13200,7 +13293,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13212,7 +13305,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13225,7 +13318,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -13265,7 +13358,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13277,7 +13370,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13290,7 +13383,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -13348,7 +13441,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13360,7 +13453,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13373,7 +13466,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -13420,7 +13513,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13432,7 +13525,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13445,7 +13538,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -13465,7 +13558,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13477,7 +13570,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13490,7 +13583,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -13516,7 +13609,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13528,7 +13621,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13541,7 +13634,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -13561,7 +13654,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13573,7 +13666,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13586,7 +13679,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -13612,7 +13705,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13624,7 +13717,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13637,7 +13730,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -13658,7 +13751,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13670,7 +13763,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13683,7 +13776,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -13716,7 +13809,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[154]
+	mi := &file_transport_pb_service_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13728,7 +13821,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[154]
+	mi := &file_transport_pb_service_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13741,7 +13834,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{154}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *NodeStatusRequest) GetUptimeMs() int64 {
@@ -13760,7 +13853,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[155]
+	mi := &file_transport_pb_service_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13772,7 +13865,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[155]
+	mi := &file_transport_pb_service_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13785,7 +13878,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{155}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -13975,11 +14068,12 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"GraphQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05depth\x18\x02 \x01(\rR\x05depth\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"[\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"w\n" +
 	"\fWorkersQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\twindow_ms\x18\x02 \x01(\x03R\bwindowMs\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"^\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x1a\n" +
+	"\bunserved\x18\x04 \x01(\bR\bunserved\"^\n" +
 	"\rActivityQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\twindow_ms\x18\x02 \x01(\x03R\bwindowMs\x12\x16\n" +
@@ -14042,7 +14136,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tGraphEdge\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\bR\x05after\"\xd5\x01\n" +
+	"\x05after\x18\x03 \x01(\bR\x05after\"\xb6\x02\n" +
 	"\rWorkersAnswer\x121\n" +
 	"\aworkers\x18\x01 \x03(\v2\x17.raftboard.v1.WorkerRowR\aworkers\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x04R\x05total\x12 \n" +
@@ -14050,7 +14144,14 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"fromWallMs\x12\x1e\n" +
 	"\vnow_wall_ms\x18\x04 \x01(\x03R\tnowWallMs\x129\n" +
 	"\vretry_waits\x18\x05 \x01(\v2\x18.raftboard.v1.RetryWaitsR\n" +
-	"retryWaits\"\x84\x03\n" +
+	"retryWaits\x122\n" +
+	"\bunserved\x18\x06 \x03(\v2\x16.raftboard.v1.UnservedR\bunserved\x12+\n" +
+	"\x11unserved_unlisted\x18\a \x01(\x04R\x10unservedUnlisted\"s\n" +
+	"\bUnserved\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1a\n" +
+	"\bassignee\x18\x02 \x01(\tR\bassignee\x12\x14\n" +
+	"\x05items\x18\x03 \x01(\x04R\x05items\x12\x1b\n" +
+	"\tfirst_key\x18\x04 \x01(\tR\bfirstKey\"\x84\x03\n" +
 	"\tWorkerRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\x04R\x04held\x12\x18\n" +
@@ -15008,7 +15109,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 156)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 157)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),             // 0: raftboard.v1.Consistency
 	(Change)(0),                  // 1: raftboard.v1.Change
@@ -15046,221 +15147,222 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*GraphNode)(nil),            // 33: raftboard.v1.GraphNode
 	(*GraphEdge)(nil),            // 34: raftboard.v1.GraphEdge
 	(*WorkersAnswer)(nil),        // 35: raftboard.v1.WorkersAnswer
-	(*WorkerRow)(nil),            // 36: raftboard.v1.WorkerRow
-	(*ActivityAnswer)(nil),       // 37: raftboard.v1.ActivityAnswer
-	(*ActivityPoint)(nil),        // 38: raftboard.v1.ActivityPoint
-	(*ForecastAnswer)(nil),       // 39: raftboard.v1.ForecastAnswer
-	(*Forecast)(nil),             // 40: raftboard.v1.Forecast
-	(*DesksQuery)(nil),           // 41: raftboard.v1.DesksQuery
-	(*DesksAnswer)(nil),          // 42: raftboard.v1.DesksAnswer
-	(*DescribeQuery)(nil),        // 43: raftboard.v1.DescribeQuery
-	(*StatsQuery)(nil),           // 44: raftboard.v1.StatsQuery
-	(*BoardsQuery)(nil),          // 45: raftboard.v1.BoardsQuery
-	(*ViewQuery)(nil),            // 46: raftboard.v1.ViewQuery
-	(*TraceQuery)(nil),           // 47: raftboard.v1.TraceQuery
-	(*ContentQuery)(nil),         // 48: raftboard.v1.ContentQuery
-	(*DiffQuery)(nil),            // 49: raftboard.v1.DiffQuery
-	(*WhyQuery)(nil),             // 50: raftboard.v1.WhyQuery
-	(*WhoReadQuery)(nil),         // 51: raftboard.v1.WhoReadQuery
-	(*LoopQuery)(nil),            // 52: raftboard.v1.LoopQuery
-	(*PhaseQuery)(nil),           // 53: raftboard.v1.PhaseQuery
-	(*ConflictsQuery)(nil),       // 54: raftboard.v1.ConflictsQuery
-	(*DetectQuery)(nil),          // 55: raftboard.v1.DetectQuery
-	(*PhasesQuery)(nil),          // 56: raftboard.v1.PhasesQuery
-	(*ExecutionsQuery)(nil),      // 57: raftboard.v1.ExecutionsQuery
-	(*ExecutionsAnswer)(nil),     // 58: raftboard.v1.ExecutionsAnswer
-	(*AuditQuery)(nil),           // 59: raftboard.v1.AuditQuery
-	(*ReadResponse)(nil),         // 60: raftboard.v1.ReadResponse
-	(*GetAnswer)(nil),            // 61: raftboard.v1.GetAnswer
-	(*HistoryAnswer)(nil),        // 62: raftboard.v1.HistoryAnswer
-	(*ListItem)(nil),             // 63: raftboard.v1.ListItem
-	(*ListAnswer)(nil),           // 64: raftboard.v1.ListAnswer
-	(*DumpAnswer)(nil),           // 65: raftboard.v1.DumpAnswer
-	(*LeasesAnswer)(nil),         // 66: raftboard.v1.LeasesAnswer
-	(*LeaseRow)(nil),             // 67: raftboard.v1.LeaseRow
-	(*QueueAnswer)(nil),          // 68: raftboard.v1.QueueAnswer
-	(*Withdrawn)(nil),            // 69: raftboard.v1.Withdrawn
-	(*Stranded)(nil),             // 70: raftboard.v1.Stranded
-	(*Feeders)(nil),              // 71: raftboard.v1.Feeders
-	(*ResultsAnswer)(nil),        // 72: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),         // 73: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),           // 74: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),         // 75: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),       // 76: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),          // 77: raftboard.v1.StatsAnswer
-	(*Room)(nil),                 // 78: raftboard.v1.Room
-	(*RoomUse)(nil),              // 79: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),           // 80: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),             // 81: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),           // 82: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),         // 83: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),             // 84: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),           // 85: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),        // 86: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),          // 87: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),             // 88: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),          // 89: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),      // 90: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),         // 91: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),         // 92: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),          // 93: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),        // 94: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),            // 95: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),               // 96: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),            // 97: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),           // 98: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),       // 99: raftboard.v1.SessionRequest
-	(*Cancel)(nil),               // 100: raftboard.v1.Cancel
-	(*SessionResponse)(nil),      // 101: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),              // 102: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),         // 103: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),        // 104: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),       // 105: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),      // 106: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),          // 107: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),          // 108: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),          // 109: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),           // 110: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),             // 111: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),        // 112: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),       // 113: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),         // 114: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),        // 115: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),            // 116: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),        // 117: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),       // 118: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),         // 119: raftboard.v1.MemoryBudget
-	(*DiskBudget)(nil),           // 120: raftboard.v1.DiskBudget
-	(*NodeState)(nil),            // 121: raftboard.v1.NodeState
-	(*RoundTrip)(nil),            // 122: raftboard.v1.RoundTrip
-	(*BackupState)(nil),          // 123: raftboard.v1.BackupState
-	(*NodesRequest)(nil),         // 124: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),        // 125: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),           // 126: raftboard.v1.AddRequest
-	(*AddResponse)(nil),          // 127: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),        // 128: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),       // 129: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),       // 130: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),      // 131: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),        // 132: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),       // 133: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),      // 134: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),     // 135: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),      // 136: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),     // 137: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),      // 138: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),        // 139: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),       // 140: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),      // 141: raftboard.v1.MembersResponse
-	(*Timing)(nil),               // 142: raftboard.v1.Timing
-	(*HelloRequest)(nil),         // 143: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),        // 144: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),        // 145: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),       // 146: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),          // 147: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),         // 148: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),       // 149: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),      // 150: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),         // 151: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),        // 152: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),        // 153: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),       // 154: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),        // 155: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),       // 156: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),    // 157: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil),   // 158: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),           // 159: raftboard.board.v1.Command
-	(*pb.Result)(nil),            // 160: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),         // 161: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),         // 162: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),       // 163: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),       // 164: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),            // 165: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),           // 166: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),      // 167: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),        // 168: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),            // 169: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),         // 170: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),         // 171: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),           // 172: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),            // 173: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),           // 174: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),             // 175: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),            // 176: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),        // 177: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),            // 178: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),            // 179: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),          // 180: raftboard.v1.ReviewQuery
-	(*AttachmentsQuery)(nil),     // 181: raftboard.v1.AttachmentsQuery
-	(*StepsQuery)(nil),           // 182: raftboard.v1.StepsQuery
-	(*WaitsQuery)(nil),           // 183: raftboard.v1.WaitsQuery
-	(pb.LeaseState)(0),           // 184: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 185: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 186: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 187: raftboard.board.v1.NamespaceCounts
-	(*pb.Spending)(nil),          // 188: raftboard.board.v1.Spending
-	(*pb.Ended)(nil),             // 189: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 190: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 191: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 192: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 193: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 194: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 195: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 196: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 197: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 198: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 199: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 200: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 201: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 202: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 203: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 204: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 205: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 206: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 207: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 208: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 209: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 210: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 211: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 212: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 213: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 214: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 215: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 216: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 217: raftboard.v1.StepsAnswer
-	(*WaitsAnswer)(nil),          // 218: raftboard.v1.WaitsAnswer
-	(*pb.Entry)(nil),             // 219: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 220: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 221: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 222: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 223: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 224: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 225: raftboard.board.v1.Count
-	(*pb.Wording)(nil),           // 226: raftboard.board.v1.Wording
-	(*pb.Attachment)(nil),        // 227: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 228: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 229: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 230: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 231: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 232: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 233: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),             // 234: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 235: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 236: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 237: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 238: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 239: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 240: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 241: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 242: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 243: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 244: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 245: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 246: raftboard.board.v1.Actor
+	(*Unserved)(nil),             // 36: raftboard.v1.Unserved
+	(*WorkerRow)(nil),            // 37: raftboard.v1.WorkerRow
+	(*ActivityAnswer)(nil),       // 38: raftboard.v1.ActivityAnswer
+	(*ActivityPoint)(nil),        // 39: raftboard.v1.ActivityPoint
+	(*ForecastAnswer)(nil),       // 40: raftboard.v1.ForecastAnswer
+	(*Forecast)(nil),             // 41: raftboard.v1.Forecast
+	(*DesksQuery)(nil),           // 42: raftboard.v1.DesksQuery
+	(*DesksAnswer)(nil),          // 43: raftboard.v1.DesksAnswer
+	(*DescribeQuery)(nil),        // 44: raftboard.v1.DescribeQuery
+	(*StatsQuery)(nil),           // 45: raftboard.v1.StatsQuery
+	(*BoardsQuery)(nil),          // 46: raftboard.v1.BoardsQuery
+	(*ViewQuery)(nil),            // 47: raftboard.v1.ViewQuery
+	(*TraceQuery)(nil),           // 48: raftboard.v1.TraceQuery
+	(*ContentQuery)(nil),         // 49: raftboard.v1.ContentQuery
+	(*DiffQuery)(nil),            // 50: raftboard.v1.DiffQuery
+	(*WhyQuery)(nil),             // 51: raftboard.v1.WhyQuery
+	(*WhoReadQuery)(nil),         // 52: raftboard.v1.WhoReadQuery
+	(*LoopQuery)(nil),            // 53: raftboard.v1.LoopQuery
+	(*PhaseQuery)(nil),           // 54: raftboard.v1.PhaseQuery
+	(*ConflictsQuery)(nil),       // 55: raftboard.v1.ConflictsQuery
+	(*DetectQuery)(nil),          // 56: raftboard.v1.DetectQuery
+	(*PhasesQuery)(nil),          // 57: raftboard.v1.PhasesQuery
+	(*ExecutionsQuery)(nil),      // 58: raftboard.v1.ExecutionsQuery
+	(*ExecutionsAnswer)(nil),     // 59: raftboard.v1.ExecutionsAnswer
+	(*AuditQuery)(nil),           // 60: raftboard.v1.AuditQuery
+	(*ReadResponse)(nil),         // 61: raftboard.v1.ReadResponse
+	(*GetAnswer)(nil),            // 62: raftboard.v1.GetAnswer
+	(*HistoryAnswer)(nil),        // 63: raftboard.v1.HistoryAnswer
+	(*ListItem)(nil),             // 64: raftboard.v1.ListItem
+	(*ListAnswer)(nil),           // 65: raftboard.v1.ListAnswer
+	(*DumpAnswer)(nil),           // 66: raftboard.v1.DumpAnswer
+	(*LeasesAnswer)(nil),         // 67: raftboard.v1.LeasesAnswer
+	(*LeaseRow)(nil),             // 68: raftboard.v1.LeaseRow
+	(*QueueAnswer)(nil),          // 69: raftboard.v1.QueueAnswer
+	(*Withdrawn)(nil),            // 70: raftboard.v1.Withdrawn
+	(*Stranded)(nil),             // 71: raftboard.v1.Stranded
+	(*Feeders)(nil),              // 72: raftboard.v1.Feeders
+	(*ResultsAnswer)(nil),        // 73: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),         // 74: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),           // 75: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),         // 76: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),       // 77: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),          // 78: raftboard.v1.StatsAnswer
+	(*Room)(nil),                 // 79: raftboard.v1.Room
+	(*RoomUse)(nil),              // 80: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),           // 81: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),             // 82: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),           // 83: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),         // 84: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),             // 85: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),           // 86: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),        // 87: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),          // 88: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),             // 89: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),          // 90: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),      // 91: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),         // 92: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),         // 93: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),          // 94: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),        // 95: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),            // 96: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),               // 97: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),            // 98: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),           // 99: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),       // 100: raftboard.v1.SessionRequest
+	(*Cancel)(nil),               // 101: raftboard.v1.Cancel
+	(*SessionResponse)(nil),      // 102: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),              // 103: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),         // 104: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),        // 105: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),       // 106: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),      // 107: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),          // 108: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),          // 109: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),          // 110: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),           // 111: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),             // 112: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),        // 113: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),       // 114: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),         // 115: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),        // 116: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),            // 117: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),        // 118: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),       // 119: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),         // 120: raftboard.v1.MemoryBudget
+	(*DiskBudget)(nil),           // 121: raftboard.v1.DiskBudget
+	(*NodeState)(nil),            // 122: raftboard.v1.NodeState
+	(*RoundTrip)(nil),            // 123: raftboard.v1.RoundTrip
+	(*BackupState)(nil),          // 124: raftboard.v1.BackupState
+	(*NodesRequest)(nil),         // 125: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),        // 126: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),           // 127: raftboard.v1.AddRequest
+	(*AddResponse)(nil),          // 128: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),        // 129: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),       // 130: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),       // 131: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),      // 132: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),        // 133: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),       // 134: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),      // 135: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),     // 136: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),      // 137: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),     // 138: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),      // 139: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),        // 140: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),       // 141: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),      // 142: raftboard.v1.MembersResponse
+	(*Timing)(nil),               // 143: raftboard.v1.Timing
+	(*HelloRequest)(nil),         // 144: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),        // 145: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),        // 146: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),       // 147: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),          // 148: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),         // 149: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),       // 150: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 151: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),         // 152: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),        // 153: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),        // 154: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),       // 155: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),        // 156: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),       // 157: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),    // 158: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil),   // 159: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),           // 160: raftboard.board.v1.Command
+	(*pb.Result)(nil),            // 161: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 162: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 163: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 164: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 165: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 166: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 167: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 168: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 169: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 170: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 171: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 172: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 173: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 174: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 175: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 176: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 177: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 178: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 179: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 180: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 181: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 182: raftboard.v1.AttachmentsQuery
+	(*StepsQuery)(nil),           // 183: raftboard.v1.StepsQuery
+	(*WaitsQuery)(nil),           // 184: raftboard.v1.WaitsQuery
+	(pb.LeaseState)(0),           // 185: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 186: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 187: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 188: raftboard.board.v1.NamespaceCounts
+	(*pb.Spending)(nil),          // 189: raftboard.board.v1.Spending
+	(*pb.Ended)(nil),             // 190: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 191: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 192: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 193: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 194: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 195: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 196: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 197: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 198: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 199: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 200: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 201: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 202: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 203: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 204: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 205: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 206: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 207: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 208: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 209: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 210: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 211: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 212: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 213: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 214: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 215: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 216: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 217: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 218: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 219: raftboard.v1.WaitsAnswer
+	(*pb.Entry)(nil),             // 220: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 221: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 222: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 223: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 224: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 225: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 226: raftboard.board.v1.Count
+	(*pb.Wording)(nil),           // 227: raftboard.board.v1.Wording
+	(*pb.Attachment)(nil),        // 228: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 229: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 230: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 231: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 232: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 233: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 234: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),             // 235: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 236: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 237: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 238: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 239: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 240: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 241: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 242: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 243: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 244: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 245: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 246: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 247: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	159, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	160, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	160, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	161, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	3,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	7,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -15269,37 +15371,37 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	10,  // 7: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
 	11,  // 8: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
 	12,  // 9: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
-	43,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
-	44,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
-	45,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
-	52,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
-	46,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
-	47,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
-	48,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
-	51,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
-	50,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
-	49,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
+	44,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
+	45,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
+	46,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
+	53,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
+	47,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
+	48,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
+	49,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
+	52,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
+	51,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
+	50,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
 	13,  // 20: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
 	20,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
 	21,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
-	53,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
-	56,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
-	54,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
-	55,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
-	59,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
-	57,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	161, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	162, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	163, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	164, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	165, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	166, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	167, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	168, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	169, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	170, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
-	41,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	171, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	54,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
+	57,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
+	55,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
+	56,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
+	60,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
+	58,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
+	162, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	163, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	164, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	165, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	166, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	167, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	168, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	169, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	170, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	171, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	42,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
+	172, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
 	15,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
 	18,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
 	22,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
@@ -15307,300 +15409,301 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	24,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
 	25,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
 	26,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	172, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	173, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	174, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	175, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	176, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
-	177, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
-	178, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
-	179, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	180, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	181, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	182, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
-	183, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
-	184, // 60: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	185, // 61: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	173, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	174, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	175, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	176, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	177, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	178, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	179, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
+	180, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
+	181, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	182, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	183, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
+	184, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
+	185, // 60: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	186, // 61: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
 	14,  // 62: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
 	17,  // 63: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	186, // 64: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	187, // 65: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	188, // 66: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
-	189, // 67: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	187, // 64: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	188, // 65: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	189, // 66: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
+	190, // 67: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
 	28,  // 68: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	67,  // 69: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	68,  // 69: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
 	29,  // 70: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
 	29,  // 71: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
 	29,  // 72: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
 	29,  // 73: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	190, // 74: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	191, // 74: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
 	31,  // 75: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
 	33,  // 76: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
 	34,  // 77: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	191, // 78: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	187, // 79: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	36,  // 80: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	192, // 81: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
-	29,  // 82: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	193, // 83: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	38,  // 84: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	40,  // 85: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	194, // 86: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	195, // 87: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	160, // 88: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 89: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	189, // 90: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	61,  // 91: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	62,  // 92: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	64,  // 93: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	65,  // 94: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	66,  // 95: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	75,  // 96: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	76,  // 97: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	77,  // 98: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	83,  // 99: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	98,  // 100: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	85,  // 101: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	87,  // 102: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	86,  // 103: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	94,  // 104: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	95,  // 105: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	82,  // 106: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	68,  // 107: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	72,  // 108: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 109: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	89,  // 110: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	92,  // 111: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	90,  // 112: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	91,  // 113: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	93,  // 114: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	58,  // 115: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	196, // 116: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	197, // 117: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	198, // 118: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	199, // 119: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	200, // 120: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	201, // 121: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	202, // 122: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	203, // 123: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	204, // 124: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	205, // 125: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	42,  // 126: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	206, // 127: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 128: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 129: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 130: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 131: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 132: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	37,  // 133: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	39,  // 134: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	207, // 135: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	208, // 136: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	209, // 137: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	210, // 138: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	211, // 139: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	212, // 140: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	213, // 141: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	214, // 142: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	215, // 143: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	216, // 144: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	217, // 145: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	218, // 146: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
-	219, // 147: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	220, // 148: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	221, // 149: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	190, // 150: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	222, // 151: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	219, // 152: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	190, // 153: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	63,  // 154: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	219, // 155: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	220, // 156: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	190, // 157: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	67,  // 158: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	220, // 159: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	191, // 160: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	223, // 161: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	224, // 162: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	187, // 163: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	220, // 164: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 165: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	225, // 166: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	71,  // 167: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	70,  // 168: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	69,  // 169: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
-	226, // 170: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
-	74,  // 171: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	73,  // 172: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	74,  // 173: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
-	190, // 174: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	190, // 175: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	191, // 176: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	224, // 177: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	227, // 178: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	227, // 179: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	228, // 180: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	225, // 181: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	226, // 182: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
-	229, // 183: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	230, // 184: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	187, // 185: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	231, // 186: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	78,  // 187: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	232, // 188: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	187, // 189: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	229, // 190: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	233, // 191: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	80,  // 192: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	79,  // 193: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	226, // 194: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	221, // 195: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	234, // 196: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 197: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	219, // 198: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	219, // 199: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	190, // 200: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	190, // 201: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	81,  // 202: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	84,  // 203: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	235, // 204: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	190, // 205: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	219, // 206: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	190, // 207: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	88,  // 208: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	97,  // 209: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	219, // 210: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	236, // 211: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	237, // 212: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	238, // 213: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	239, // 214: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	89,  // 215: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	240, // 216: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	97,  // 217: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	96,  // 218: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	223, // 219: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	225, // 220: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	224, // 221: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	226, // 222: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	241, // 223: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	242, // 224: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	220, // 225: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 226: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 227: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	100, // 228: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	99,  // 229: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 230: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	60,  // 231: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	102, // 232: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	101, // 233: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	141, // 234: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 235: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	185, // 236: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	107, // 237: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	219, // 238: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	108, // 239: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	109, // 240: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	111, // 241: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	160, // 242: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	190, // 243: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	141, // 244: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	103, // 245: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	104, // 246: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	110, // 247: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	229, // 248: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	219, // 249: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	190, // 250: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	114, // 251: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	115, // 252: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	116, // 253: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	243, // 254: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	235, // 255: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	121, // 256: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 257: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	84,  // 258: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	119, // 259: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	120, // 260: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 261: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	123, // 262: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	122, // 263: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	244, // 264: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	121, // 265: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 266: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	119, // 267: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	120, // 268: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 269: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	245, // 270: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	246, // 271: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	245, // 272: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	142, // 273: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	245, // 274: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 275: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	245, // 276: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	142, // 277: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	245, // 278: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	245, // 279: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	142, // 280: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	245, // 281: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	159, // 282: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	149, // 283: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	160, // 284: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 285: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	150, // 286: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	160, // 287: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	121, // 288: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	99,  // 289: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 290: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 291: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	103, // 292: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	105, // 293: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	112, // 294: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	117, // 295: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	124, // 296: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	126, // 297: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	128, // 298: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	130, // 299: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	132, // 300: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	134, // 301: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	136, // 302: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	138, // 303: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	140, // 304: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	143, // 305: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	145, // 306: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	147, // 307: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	149, // 308: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	151, // 309: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	153, // 310: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	157, // 311: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	155, // 312: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	101, // 313: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 314: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 315: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	104, // 316: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	106, // 317: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	113, // 318: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	118, // 319: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	125, // 320: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	127, // 321: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	129, // 322: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	131, // 323: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	133, // 324: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	135, // 325: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	137, // 326: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	139, // 327: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	141, // 328: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	144, // 329: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	146, // 330: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	148, // 331: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	150, // 332: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	152, // 333: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	154, // 334: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	158, // 335: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	156, // 336: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	313, // [313:337] is the sub-list for method output_type
-	289, // [289:313] is the sub-list for method input_type
-	289, // [289:289] is the sub-list for extension type_name
-	289, // [289:289] is the sub-list for extension extendee
-	0,   // [0:289] is the sub-list for field type_name
+	192, // 78: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	188, // 79: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	37,  // 80: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	193, // 81: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	36,  // 82: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
+	29,  // 83: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	194, // 84: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	39,  // 85: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	41,  // 86: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	195, // 87: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	196, // 88: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	161, // 89: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 90: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	190, // 91: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	62,  // 92: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	63,  // 93: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	65,  // 94: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	66,  // 95: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	67,  // 96: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	76,  // 97: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	77,  // 98: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	78,  // 99: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	84,  // 100: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	99,  // 101: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	86,  // 102: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	88,  // 103: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	87,  // 104: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	95,  // 105: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	96,  // 106: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	83,  // 107: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	69,  // 108: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	73,  // 109: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 110: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	90,  // 111: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	93,  // 112: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	91,  // 113: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	92,  // 114: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	94,  // 115: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	59,  // 116: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	197, // 117: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	198, // 118: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	199, // 119: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	200, // 120: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	201, // 121: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	202, // 122: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	203, // 123: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	204, // 124: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	205, // 125: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	206, // 126: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	43,  // 127: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	207, // 128: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 129: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 130: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 131: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 132: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 133: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	38,  // 134: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	40,  // 135: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	208, // 136: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	209, // 137: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	210, // 138: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	211, // 139: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	212, // 140: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	213, // 141: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	214, // 142: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	215, // 143: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	216, // 144: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	217, // 145: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	218, // 146: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	219, // 147: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	220, // 148: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	221, // 149: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	222, // 150: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	191, // 151: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	223, // 152: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	220, // 153: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	191, // 154: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	64,  // 155: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	220, // 156: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	221, // 157: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	191, // 158: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	68,  // 159: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	221, // 160: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	192, // 161: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	224, // 162: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	225, // 163: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	188, // 164: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	221, // 165: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 166: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	226, // 167: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	72,  // 168: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	71,  // 169: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	70,  // 170: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
+	227, // 171: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
+	75,  // 172: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	74,  // 173: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	75,  // 174: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
+	191, // 175: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	191, // 176: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	192, // 177: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	225, // 178: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	228, // 179: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	228, // 180: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	229, // 181: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	226, // 182: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	227, // 183: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
+	230, // 184: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	231, // 185: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	188, // 186: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	232, // 187: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	79,  // 188: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	233, // 189: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	188, // 190: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	230, // 191: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	234, // 192: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	81,  // 193: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	80,  // 194: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	227, // 195: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	222, // 196: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	235, // 197: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 198: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	220, // 199: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	220, // 200: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	191, // 201: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	191, // 202: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	82,  // 203: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	85,  // 204: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	236, // 205: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	191, // 206: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	220, // 207: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	191, // 208: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	89,  // 209: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	98,  // 210: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	220, // 211: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	237, // 212: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	238, // 213: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	239, // 214: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	240, // 215: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	90,  // 216: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	241, // 217: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	98,  // 218: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	97,  // 219: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	224, // 220: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	226, // 221: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	225, // 222: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	227, // 223: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	242, // 224: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	243, // 225: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	221, // 226: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 227: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 228: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	101, // 229: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	100, // 230: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 231: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	61,  // 232: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	103, // 233: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	102, // 234: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	142, // 235: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 236: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	186, // 237: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	108, // 238: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	220, // 239: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	109, // 240: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	110, // 241: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	112, // 242: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	161, // 243: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	191, // 244: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	142, // 245: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	104, // 246: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	105, // 247: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	111, // 248: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	230, // 249: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	220, // 250: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	191, // 251: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	115, // 252: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	116, // 253: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	117, // 254: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	244, // 255: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	236, // 256: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	122, // 257: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 258: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	85,  // 259: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	120, // 260: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	121, // 261: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 262: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	124, // 263: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	123, // 264: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	245, // 265: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	122, // 266: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 267: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	120, // 268: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	121, // 269: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 270: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	246, // 271: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	247, // 272: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	246, // 273: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	143, // 274: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	246, // 275: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 276: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	246, // 277: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	143, // 278: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	246, // 279: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	246, // 280: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	143, // 281: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	246, // 282: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	160, // 283: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	150, // 284: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	161, // 285: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 286: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	151, // 287: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	161, // 288: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	122, // 289: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	100, // 290: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 291: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 292: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	104, // 293: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	106, // 294: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	113, // 295: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	118, // 296: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	125, // 297: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	127, // 298: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	129, // 299: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	131, // 300: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	133, // 301: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	135, // 302: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	137, // 303: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	139, // 304: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	141, // 305: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	144, // 306: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	146, // 307: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	148, // 308: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	150, // 309: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	152, // 310: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	154, // 311: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	158, // 312: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	156, // 313: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	102, // 314: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 315: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	61,  // 316: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	105, // 317: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	107, // 318: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	114, // 319: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	119, // 320: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	126, // 321: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	128, // 322: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	130, // 323: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	132, // 324: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	134, // 325: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	136, // 326: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	138, // 327: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	140, // 328: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	142, // 329: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	145, // 330: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	147, // 331: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	149, // 332: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	151, // 333: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	153, // 334: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	155, // 335: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	159, // 336: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	157, // 337: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	314, // [314:338] is the sub-list for method output_type
+	290, // [290:314] is the sub-list for method input_type
+	290, // [290:290] is the sub-list for extension type_name
+	290, // [290:290] is the sub-list for extension extendee
+	0,   // [0:290] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -15675,7 +15778,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Waits)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[57].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[58].OneofWrappers = []any{
 		(*ReadResponse_Get)(nil),
 		(*ReadResponse_History)(nil),
 		(*ReadResponse_List)(nil),
@@ -15733,23 +15836,23 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Steps)(nil),
 		(*ReadResponse_Waits)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[75].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[96].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[76].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[97].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[98].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[99].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[100].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[101].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[101].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[102].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -15757,20 +15860,20 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[110].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[111].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 		(*ExportResponse_Files)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[133].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[134].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   156,
+			NumMessages:   157,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -1754,6 +1754,13 @@ export type Unlocked = {
   replayed?: boolean;
 };
 
+export type Unserved = {
+  pattern: string;
+  items: number;
+  first_key: string;
+  for?: string;
+};
+
 export type Upload = {
   name: string;
   size: number;
@@ -3016,6 +3023,8 @@ export interface Answers {
     workers: Worker[];
     retries_unlisted?: number;
     retry_waits?: RetryWait[];
+    unserved?: Unserved[];
+    unserved_unlisted?: number;
   };
   /** GET /v1/cluster */
   getCluster: {

@@ -64,7 +64,7 @@ func graphNode(n *wirepb.GraphNode) Object {
 
 // Workers is who works on the items of a pattern.
 func Workers(rev uint64, a *wirepb.WorkersAnswer) Object {
-	return Obj("rev", rev, "from", Time(a.GetFromWallMs()), "time", Time(a.GetNowWallMs()), "total", a.GetTotal(),
+	answer := Obj("rev", rev, "from", Time(a.GetFromWallMs()), "time", Time(a.GetNowWallMs()), "total", a.GetTotal(),
 		"workers", Each(a.GetWorkers(), func(w *wirepb.WorkerRow) Object {
 			o := Obj("name", w.Name, "held", w.Held, "waiting", w.Waiting, "done", w.Done, "failed", w.Failed, "per_second", roundRate(w.PerSecond))
 			o.AddSet("last_seen", Time(w.LastSeenWallMs))
@@ -74,6 +74,13 @@ func Workers(rev uint64, a *wirepb.WorkersAnswer) Object {
 			o.AddSet("processes", Each(w.Processes, processRow))
 			return o
 		}))
+	answer.AddSet("unserved", Each(a.GetUnserved(), func(u *wirepb.Unserved) Object {
+		o := Obj("pattern", u.Pattern, "items", u.Items, "first_key", u.FirstKey)
+		o.AddSet("for", u.Assignee)
+		return o
+	}))
+	answer.AddSet("unserved_unlisted", a.GetUnservedUnlisted())
+	return answer
 }
 
 // Activity is a time series of what happened to items.

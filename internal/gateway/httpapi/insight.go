@@ -13,7 +13,8 @@ func insightRoutes() group {
 		{method: "GET", path: onBoard + "/graph", id: "getGraph", summary: "Show the prerequisites and the unfinished dependents of an item",
 			handler: handle(getGraph), answer: "rev:int nodes:[GraphNode] edges:[GraphEdge]"},
 		{method: "GET", path: onBoard + "/workers", id: "listWorkers", summary: "List the workers with their rates and failures",
-			handler: handle(listWorkers), answer: "rev:int from:time time:time total:int workers:[Worker] retry_waits?:[RetryWait] retries_unlisted?:int"},
+			handler: handle(listWorkers), answer: "rev:int from:time time:time total:int workers:[Worker] retry_waits?:[RetryWait] retries_unlisted?:int" +
+				" unserved?:[Unserved] unserved_unlisted?:int"},
 		{method: "GET", path: onBoard + "/activity", id: "getActivity", summary: "Get a time series of what happened to items",
 			handler: handle(getActivity), answer: "rev:int from:time time:time step_ms:int truncated:bool points:[ActivityPoint]"},
 		{method: "GET", path: onBoard + "/forecast", id: "getForecast", summary: "Estimate the time that is left for queues",
@@ -25,6 +26,7 @@ func insightRoutes() group {
 		"GraphNode":      "key level:int status? standing? incomplete?:bool counts?:Counts more_prerequisites?:int more_dependents?:int",
 		"GraphEdge":      "from to kind",
 		"Worker":         "name held:int waiting:int done:int failed:int per_second:number last_seen?:time last_error?:WorkerError processes?:[ProcessRow]",
+		"Unserved":       "pattern for? items:int first_key",
 		"WorkerError":    "key time:time ...Preview",
 		"ActivityPoint":  "time:time span_ms:int posted:int done:int failed:int parked:int cancelled:int waiting:int held:int",
 		"Forecast":       "pattern left:int per_second:number time_left_ms?:int unknown? rule? open?:bool",
@@ -59,9 +61,11 @@ type recentItems struct {
 
 func listWorkers(q *request, in *struct {
 	recentItems
-	Limit uint32 `query:"limit" doc:"How many of the workers that were seen last to return. The default is 100, and the most is 1,000."`
+	Limit    uint32 `query:"limit" doc:"How many of the workers that were seen last to return. The default is 100, and the most is 1,000."`
+	Unserved bool   `query:"unserved" doc:"Also list the queues with ready items that no worker takes. Questions and paused items do not count."`
 }) (jsonform.Object, error) {
-	found, read, err := q.board.Workers(q.ctx, &wirepb.WorkersQuery{Pattern: in.Pattern, WindowMs: in.WindowMs, Limit: in.Limit}, q.readOptions(in.reading))
+	query := &wirepb.WorkersQuery{Pattern: in.Pattern, WindowMs: in.WindowMs, Limit: in.Limit, Unserved: in.Unserved}
+	found, read, err := q.board.Workers(q.ctx, query, q.readOptions(in.reading))
 	return append(jsonform.Workers(read.Rev, found), jsonform.RetryWaits(found.GetRetryWaits(), hint.HTTP)...), err
 }
 

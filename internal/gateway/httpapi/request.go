@@ -19,6 +19,7 @@ import (
 	"raftboard/internal/gateway/caller"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
+	"raftboard/internal/network/inprocess"
 )
 
 const (
@@ -33,6 +34,7 @@ const (
 	headerMark           = "Raftboard-Mark"
 	headerRef            = "Raftboard-Ref"
 	headerRev            = "Raftboard-Rev"
+	headerServerTiming   = "Server-Timing"
 	headerStale          = "Raftboard-Stale"
 
 	mediaJSON = "application/json"
@@ -60,6 +62,7 @@ type request struct {
 	replay   *caller.Replay
 	status   int // the HTTP status of a success, if it is not 200
 	lean     leanGrants
+	readTime inprocess.ReadTime
 	shown    stamp // the revision to report in the headers if q.board has seen none, as after a read of events
 }
 
@@ -125,7 +128,9 @@ func (q *request) prepare() error {
 		}
 		q.board = q.caller.Client.BoardOf(name, incarnation)
 	}
-	if q.endpoint.method != http.MethodGet {
+	if q.endpoint.method == http.MethodGet {
+		q.ctx = inprocess.WithReadTime(q.ctx, &q.readTime)
+	} else {
 		var key string
 		if key, err = q.singleHeader(headerIdempotencyKey); key != "" {
 			q.useIdempotencyKey(caller.IdempotencyKey(key))
@@ -156,8 +161,11 @@ func (q *request) singleHeader(name string) (string, error) {
 	}
 }
 
-// setHeaders says which state of the board the answer shows, and whether it is a replay.
+// setHeaders says which state of the board the answer shows, whether it is a replay, and what it has cost the node.
 func (q *request) setHeaders() {
+	if ms := q.readTime.Total().Milliseconds(); ms > 0 {
+		q.w.Header().Set(headerServerTiming, "read;dur="+strconv.FormatInt(ms, 10))
+	}
 	if q.replay.Happened() {
 		q.w.Header().Set(headerReplayed, "true")
 	}

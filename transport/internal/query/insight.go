@@ -58,6 +58,13 @@ func readWorkers(b *state.Board, q *wirepb.WorkersQuery, answer *wirepb.ReadResp
 		}
 		out.Workers = append(out.Workers, row)
 	}
+	if q.Unserved {
+		var groups []*insight.Unserved
+		groups, out.UnservedUnlisted = insight.UnservedOf(b, q.Pattern, found.NowMs)
+		for _, g := range groups {
+			out.Unserved = append(out.Unserved, &wirepb.Unserved{Pattern: g.Pattern, Assignee: g.Assignee, Items: g.Items, FirstKey: g.FirstKey})
+		}
+	}
 	answer.Answer = &wirepb.ReadResponse_Workers{Workers: out}
 	return nil
 }

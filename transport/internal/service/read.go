@@ -63,6 +63,7 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 
 // ReadView answers a query from a View, and records which versions the caller was shown.
 func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb.Leader, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
+	defer inprocess.CountReadTime(ctx, time.Now())
 	answer := &wirepb.ReadResponse{NodeId: s.member.Self.Id, Leader: leader, TMs: view.T(), WallMs: view.Wall()}
 	if request.GetBoards() != nil {
 		answer.Failure = board.Holds(view.Cluster(), actor)

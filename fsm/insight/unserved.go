@@ -1,0 +1,155 @@
+package insight
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+const (
+	unservedListed = 100
+	// betweenItemsMs is how long a program still counts as serving a queue after it has let go of an item.
+	betweenItemsMs = 10_000
+)
+
+// Unserved is the ready items of one namespace and one assignee that no worker takes.
+type Unserved struct {
+	Pattern  string // a worker with this pattern would take them all
+	Assignee string // the name that this worker needs, or ""
+	Items    uint64
+	FirstKey string
+
+	severalRuns bool
+}
+
+// A taker is a name that claims the items of a pattern.
+type taker struct {
+	name    string
+	pattern state.Pattern
+}
+
+// UnservedOf lists the largest groups of ready items that wait for a worker to be started, and counts the groups that it leaves
+// out. It ignores the items for which a worker would not help: questions to people, and those that a rule stops for good.
+// The pattern must be valid.
+func UnservedOf(b *state.Board, pattern string, nowMs int64) (rows []*Unserved, unlisted uint64) {
+	items, _ := selectItems(b, pattern)
+	takers := items.takers(nowMs)
+	stopped := slices.DeleteFunc(slices.Clone(b.RuleStates()), func(r state.RuleState) bool { return !r.Hold(1, 1).Stops() })
+	needsWorker := func(l *boardpb.Lease) bool {
+		isTaken := slices.ContainsFunc(takers, func(t taker) bool { return t.pattern.Match(l.Key) && leaseinfo.IsWorkFor(l, t.name) })
+		isStopped := slices.ContainsFunc(stopped, func(r state.RuleState) bool { return r.Matcher.Match(l.Key) })
+		return !isTaken && !isStopped && !awaitsAnswer(b, l)
+	}
+	for _, space := range b.Schema().Meets(items.pattern) {
+		counts := b.Counts()[space.Number]
+		// This spares the walk in the usual case, in which one worker takes the whole namespace.
+		isServed := counts.Assigned == 0 && slices.ContainsFunc(takers, func(t taker) bool { return t.pattern.Covers(space.Pattern) })
+		if counts.Ready > 0 && !isServed {
+			rows = append(rows, items.unservedIn(space, needsWorker)...)
+		}
+	}
+	slices.SortFunc(rows, func(a, b *Unserved) int {
+		return cmp.Or(cmp.Compare(b.Items, a.Items), strings.Compare(a.FirstKey, b.FirstKey))
+	})
+	listed := min(len(rows), unservedListed)
+	return rows[:listed], uint64(len(rows) - listed)
+}
+
+// awaitsAnswer tells whether people are shown the item as a question. That includes each assigned item for which a job waits.
+func awaitsAnswer(b *state.Board, l *boardpb.Lease) (isAsked bool) {
+	if l.Question || l.Assignee == "" {
+		return l.Question
+	}
+	b.Asked(l.Key, func(a *boardpb.Awaited) bool {
+		isAsked = a.Item == l.Key
+		return false
+	})
+	return isAsked
+}
+
+// unservedIn groups by assignee the selected ready items of a namespace that pass a test.
+func (s selection) unservedIn(space *state.Space, needsWorker func(*boardpb.Lease) bool) []*Unserved {
+	queue := s.pattern
+	if s.pattern.Covers(space.Pattern) {
+		queue = space.Pattern
+	}
+	byAssignee := map[string]*Unserved{}
+	s.b.ItemsUnder(queue, func(status boardpb.ItemStatus) bool { return status == ready }, func(l *boardpb.Lease) bool {
+		if !space.Pattern.Match(l.Key) || !needsWorker(l) {
+			return true
+		}
+		row := byAssignee[l.Assignee]
+		if row == nil {
+			row = &Unserved{Pattern: queue.String(), Assignee: strings.Clone(l.Assignee), FirstKey: strings.Clone(l.Key)}
+			byAssignee[row.Assignee] = row
+		}
+		row.Items++
+		row.severalRuns = row.severalRuns || runOf(l.Key) != runOf(row.FirstKey)
+		return true
+	})
+	// Other runs may need another program, so the pattern is no wider than it has to be.
+	for _, row := range byAssignee {
+		if name := runOf(row.FirstKey); name != "" && !row.severalRuns {
+			if run, why := state.ParsePattern(name + "**"); why == "" && queue.Covers(run) {
+				row.Pattern = run.String()
+			}
+		}
+	}
+	return slices.Collect(maps.Values(byAssignee))
+}
+
+// runOf returns the first two segments of a key with the slash behind them, or "" if the key has no more than two.
+func runOf(key string) string {
+	_, rest, _ := strings.Cut(key, "/")
+	_, rest, isNested := strings.Cut(rest, "/")
+	if !isNested {
+		return ""
+	}
+	return key[:len(key)-len(rest)]
+}
+
+// takers lists who claims the selected items. A worker has told its pattern, and so has a claim that waits. Any other program,
+// such as an agent over HTTP or MCP, counts for the whole namespace in which it holds an item or has just had one.
+func (s selection) takers(nowMs int64) []taker {
+	patterns := map[[2]string]bool{} // of a name and a pattern, which many slots and events repeat
+	s.b.Workers(func(l *boardpb.Loop) {
+		if isLeaving := s.b.FailureStreak(l).GetHistory().GetDraining(); hasToldPattern(l) && !isLeaving {
+			patterns[[2]string{l.Principal, l.Process.Pattern}] = true
+		}
+	})
+	s.b.Waits(func(w *boardpb.Wait) bool {
+		if w.Next != nil {
+			patterns[[2]string{cmp.Or(w.ActingFor, w.Principal), w.Next.Pattern}] = true
+		}
+		return true
+	})
+	noteHolder := func(name, loop, key string) {
+		if space := s.b.Schema().Find(key); space != nil && !hasToldPattern(s.b.Loop(loop)) {
+			patterns[[2]string{name, space.Pattern.String()}] = true
+		}
+	}
+	s.b.ItemsWithStatus(held, s.prefix, s.matching(func(l *boardpb.Lease) { noteHolder(l.Owner, l.Loop, l.Key) }))
+	lately, _ := newWindow(s.b, betweenItemsMs, nowMs)
+	lately.walk(s.b, func(ev *boardpb.Event) bool {
+		endsAttempt := ev.Kind == boardpb.Kind_KIND_COMPLETE || ev.Kind == boardpb.Kind_KIND_FAIL || ev.Kind == boardpb.Kind_KIND_RELEASE
+		if endsAttempt && ev.Holder != "" && s.pattern.Match(ev.Key) {
+			noteHolder(ev.Holder, ev.Loop, ev.Key)
+		}
+		return true
+	})
+	var takers []taker
+	for pair := range patterns {
+		pattern, _ := state.ParsePattern(pair[1]) // the board checked it when it took the claim or opened the loop
+		takers = append(takers, taker{pair[0], pattern})
+	}
+	return takers
+}
+
+func hasToldPattern(l *boardpb.Loop) bool {
+	return l.GetProcess().GetWorkerId() != "" && l.Process.Pattern != ""
+}
