@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import axe from "axe-core";
-import type { BrowserContextOptions, Locator, Page } from "playwright-core";
-import { openTab, operator, origin, untilHealthy } from "./harness.ts";
+import type { BrowserContextOptions, Locator, Page, Request } from "playwright-core";
+import { eventually, openTab, operator, origin } from "./harness.ts";
 
 export const PHONE = { colorScheme: "dark", viewport: { width: 360, height: 860 } } as const;
 
@@ -39,17 +39,30 @@ export async function go(page: Page, route: string) {
   await page.waitForSelector("main:has(.card):not(:has([aria-busy], [role=alert]))");
 }
 
-/** Confirms the open dialog. An election may interrupt that, and the user then confirms again. */
+const isWrite = (request: Request) => "idempotency-key" in request.headers();
+
+/** Confirms the open dialog. */
 export async function confirm(page: Page, outcome: string | RegExp) {
-  const unavailable = async () => {
-    const [response] = await Promise.all([
-      page.waitForResponse((r) => r.request().method() !== "GET" && !r.request().postData()?.includes("dry_run")),
-      page.click("dialog .primary"),
-    ]);
-    return response.status() === 503;
-  };
-  if (await unavailable()) await untilHealthy().then(unavailable);
+  await Promise.all([page.waitForResponse((r) => isWrite(r.request()) && r.status() !== 503), page.click("dialog .primary")]);
   await see(page, outcome);
+}
+
+/**
+ * Lets the page's next write reach the node, and drops the answer. `meanwhile` runs before the page learns of that.
+ * The test fails unless an answer was dropped by the time that the page closes.
+ */
+export async function loseAnswer(page: Page, meanwhile?: () => Promise<unknown>) {
+  let isLost = false;
+  page.on("close", () => assert.ok(isLost, "the page has sent no write"));
+  await page.route("**/v1/**", async (route) => {
+    const request = route.request();
+    if (isLost || !isWrite(request)) return route.fallback();
+    isLost = true;
+    const init = { method: request.method(), headers: request.headers(), body: request.postData() };
+    await eventually(async () => assert.notEqual((await fetch(request.url(), init)).status, 503));
+    await meanwhile?.();
+    await route.abort("connectionreset");
+  });
 }
 
 export async function audit(page: Page, name: string) {

@@ -128,6 +128,10 @@ declare global {
   /** What an action is about: one item, or all that a filter matches. `group` is the reason of the filter's failure group. */
   type Target = { match: Match; filter?: undefined } | { match?: undefined; filter: Filter; group?: string };
   type Get = <T>(path: string, params?: Params) => Promise<T>;
+  /** `as` names the user, if there is no authentication. */
+  type WriteOptions = { method?: "POST" | "DELETE"; as?: string };
+  /** Sends a request that takes effect once, and waits until the node has answered it. */
+  type Write = <T>(path: string, body?: object, options?: WriteOptions) => Promise<T>;
   type Loaded<T> = { data?: T; error?: import("./static/api.js").Problem };
   type Column<T> = [heading: string, cell: (row: T) => unknown, className?: string];
   /** What the dialog shows before an action, or afterwards as its outcome. `verb` labels the button that confirms. */
@@ -136,11 +140,11 @@ declare global {
     body: unknown;
     verb: string;
     /** Performs the action, and returns the message to show or what the dialog shows next. */
-    run?: (form: FormData) => Promise<string | DialogContent>;
+    run?: (form: FormData, write: Write) => Promise<string | DialogContent>;
+    /** Builds the content anew, after the board has refused the action because of its present state. Typed text stays in its field. */
+    again?: () => Promise<DialogContent>;
     /** The message to show in place of this content, if the user has closed the dialog before the content was ready. */
     brief?: string;
-    /** The form stays usable after a conflict, because the user can resolve that by changing what they typed. */
-    correctable?: boolean;
     danger?: boolean;
   };
   type Session = {

@@ -1,6 +1,7 @@
 // Calls to the node. The token stays in this tab's storage and travels only in a header or a body, never in a URL.
 
 const READ_TIMEOUT_MS = 8000; // A read fails if no byte arrives for this long. That is longer than a node waits for a majority.
+const WRITE_TIMEOUT_MS = 60000; // A change of very many items may take longer. Its repeat then goes on with the rest.
 const STREAM_SILENCE_MS = 45000;
 
 /** A refusal by the node. The status is 0 if the node did not answer. */
@@ -97,9 +98,7 @@ async function call(url, init, onProgress = () => {}, read = undefined) {
     if (!response.ok) throw new Problem(response.status, body);
     return body;
   } catch (error) {
-    // Only requests that change something name their method.
-    const hint = init.method && "the action may still have happened, so look before you repeat it";
-    throw error instanceof Problem ? error : new Problem(0, { detail, hint });
+    throw error instanceof Problem ? error : new Problem(0, { detail });
   }
 }
 
@@ -119,19 +118,24 @@ export const reader =
   };
 
 /**
- * Changes a board, unless it was replaced after the user saw it.
- * @param {Session} session @param {string} path @param {object} body @param {string} [name] As whom, if there is no authentication.
+ * Sends a request with a body once. A board refuses it if it was replaced after the user saw it.
+ * @param {Session} session @param {string} path @param {object | undefined} body @param {WriteOptions & {key?: string}} options
  */
-export const post = ({ board, counts }, path, body, name) =>
+export const request = ({ board, counts }, path, body, { method = "POST", as, key } = {}) =>
   call(urlOf(board, path), {
-    method: "POST",
+    method,
     body: JSON.stringify(body),
+    signal: AbortSignal.timeout(WRITE_TIMEOUT_MS),
     headers: {
       "Content-Type": "application/json",
       ...(counts?.incarnation ? { "Raftboard-Incarnation": counts.incarnation } : {}),
-      ...(name ? { "Raftboard-As": name } : {}),
+      ...(as ? { "Raftboard-As": as } : {}),
+      ...(key ? { "Idempotency-Key": key } : {}),
     },
   });
+
+/** Asks what a write would do. A real one goes through `useWrites`. @param {Session} session @param {string} path @param {object} body */
+export const dryRun = (session, path, body) => request(session, path, { ...body, dry_run: true });
 
 /**
  * @param {Session} session @param {Params} params @param {ArrayBuffer} body @param {AbortSignal} signal
@@ -193,9 +197,6 @@ export async function saveFile(session, ref, { name }) {
   form.submit();
   form.remove();
 }
-
-/** @param {Session} session @param {string} path */
-export const remove = ({ board }, path) => call(urlOf(board, path), { method: "DELETE" });
 
 /**
  * Calls `changed` when an event stream opens and when events arrive, until it ends. EventSource cannot send a token.

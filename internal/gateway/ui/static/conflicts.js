@@ -1,5 +1,5 @@
 // Conflicts of phases that wait for a supervisor.
-import { parse, post, reader } from "./api.js";
+import { parse, reader } from "./api.js";
 import { Action } from "./dialog.js";
 import { visible, visibleJSON } from "./format.js";
 import { h } from "./third_party/preact.js";
@@ -20,9 +20,9 @@ async function decision(conflict, session) {
       <label class="choice"><input type="radio" name="choice" value="data" />Use what ${conflict.raised_by} proposed, with your edits</label>
       <textarea name="data" aria-label="Proposed data" rows="6" defaultValue=${visibleJSON(conflict.local ?? {})} />
       ${deleted.length > 0 && html`<p class="notice warn">The proposal lacks ${visible(deleted.join(", "))}. Settling deletes no keys.</p>`}`,
-    run: async (form) => {
+    run: async (form, write) => {
       const choice = form.get("choice") === "keep" ? { keep: true } : { data: parse(String(form.get("data"))) };
-      await post(session, `phase-conflicts/${conflict.id}/settle`, { ...choice, if_version: phase.version });
+      await write(`phase-conflicts/${conflict.id}/settle`, { ...choice, if_version: phase.version });
       return `Settled the conflict in ${phase.id}.`;
     },
   };

@@ -1,53 +1,67 @@
 // Every change goes through one dialog, except for the reply box of a question and marking messages as read.
-// The dialog keeps what the user saw when they clicked, while the screen behind it moves on.
+// The dialog keeps what the user saw when they clicked, while the screen behind it moves on. The node refuses an action on
+// anything that has changed since. The dialog then shows the present state, and keeps what the user has typed.
 import { asProblem } from "./api.js";
 import { visible } from "./format.js";
-import { refreshAll, useSession } from "./live.js";
+import { useSession } from "./live.js";
 import { useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { html, problem, submitting } from "./widgets.js";
+import { doubtNotice, failureText, useWrites } from "./writes.js";
+
+/** Whether the board's state was the reason for a refusal, and not the request itself. @param {import("./api.js").Problem} error */
+const isOutOfDate = ({ status }) => [404, 409, 410].includes(status);
+
+/** @param {import("./api.js").Problem} error @param {DialogContent} content */
+function refusalNotice(error, { run, again }) {
+  if (!again || !isOutOfDate(error)) return problem(error);
+  return html`<p class="notice warn" role="alert"><b>Nothing was changed, because the board has moved on.</b>
+    <span>${visible(error.message)}</span>${run && html`<span>This dialog now shows the present state. Check it, and confirm again.</span>`}</p>`;
+}
 
 /** @param {{content: DialogContent, onClose: (message?: string) => void}} props */
 export function Dialog({ content: first, onClose }) {
-  const [{ title, body, verb, run, correctable, danger }, setContent] = useState(first);
+  const [session] = useState(useSession()); // as it was when the dialog opened, so that a board which replaces this one is left alone
+  const [{ content, notice }, setShown] = useState({ content: first, notice: /** @type {unknown} */ (null) });
+  const { title, body, verb, run, again, danger } = content;
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
-  const [{ busy, error }, setState] = useState(/** @type {Loaded<never> & {busy?: boolean}} */ ({}));
+  const isOpen = () => Boolean(dialog.current?.open);
+  const { busy, inDoubt, perform } = useWrites(isOpen);
   useLayoutEffect(() => dialog.current?.showModal(), []);
+
+  /** `outcome` is a message, which ends the dialog, or the content that it shows next. @param {string | DialogContent} outcome */
+  function showOutcome(outcome) {
+    if (typeof outcome === "string") {
+      dialog.current?.close();
+      onClose(outcome);
+    } else if (isOpen()) setShown({ content: outcome, notice: null });
+    else onClose(outcome.brief);
+  }
+
+  /** @param {import("./api.js").Problem} error */
+  async function showRefusal(error) {
+    if (!isOpen()) return onClose(failureText(verb, error));
+    const fresh = isOutOfDate(error) ? await again?.().catch(() => undefined) : undefined;
+    // Content without an action has no form, so the old body stays, with the user's text.
+    const next = fresh?.run ? fresh : { ...content, run: fresh ? undefined : run };
+    setShown({ content: next, notice: refusalNotice(error, { ...next, again: fresh && again }) });
+  }
+
   const confirm = submitting(async (form) => {
-    if (busy) return; // the button can be pressed again, because disabling it would take the focus away
-    setState({ busy: true });
-    try {
-      // `run` returns a message, which ends the dialog, or the content that the dialog shows next.
-      const outcome = await run?.(form);
-      if (typeof outcome !== "object") {
-        dialog.current?.close();
-        onClose(outcome);
-      } else if (dialog.current) {
-        setContent(outcome);
-        setState({});
-      } else onClose(outcome.brief); // the user has closed the dialog meanwhile
-    } catch (caught) {
-      setState({ error: asProblem(caught) });
-      if (!dialog.current) onClose(`${verb} failed: ${asProblem(caught).message}`); // the user has closed the dialog meanwhile
-    }
-    refreshAll();
+    if (busy || !run) return; // the button can be pressed again, because disabling it would take the focus away
+    setShown({ content, notice: null });
+    await perform(session, (write) => run(form, write).then(showOutcome, (error) => showRefusal(asProblem(error))));
   });
-  const outdated = error?.status === 410 || (error?.status === 409 && !correctable);
   // The button that had the focus may be gone.
   useLayoutEffect(() => {
     if (!dialog.current?.contains(document.activeElement)) dialog.current?.querySelector("button")?.focus();
-  }, [run, outdated]);
+  }, [run, inDoubt]);
   return html`<dialog ref=${dialog} aria-labelledby="question" onClose=${() => onClose()}><form onSubmit=${confirm}>
     <h2 id="question">${visible(title)}</h2>
-    ${body}
-    ${
-      outdated
-        ? html`<p class="notice warn" role="alert"><b>The board's present state does not allow this. Close this dialog and look again.</b>
-      <span>${visible(error.message)}</span></p>`
-        : error && problem(error)
-    }
+    <div class="contents" inert=${inDoubt}>${body}</div>
+    ${inDoubt ? doubtNotice() : notice}
     <footer>
       <button type="button" onClick=${() => dialog.current?.close()}>Close</button>
-      ${run && !outdated && html`<button class="primary ${danger ? "danger" : ""}" aria-disabled=${Boolean(busy)}>${busy ? "Working…" : verb}</button>`}
+      ${run && html`<button class="primary ${danger ? "danger" : ""}" aria-disabled=${Boolean(busy)}>${busy ? "Working…" : verb}</button>`}
     </footer>
   </form></dialog>`;
 }

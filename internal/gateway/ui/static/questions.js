@@ -2,14 +2,15 @@
 // so drafts are kept outside it.
 import { dismissDialog, send, whyNoMessages } from "./actions/messages.js";
 import { asProblem } from "./api.js";
-import { refreshAll, useSession } from "./live.js";
+import { useSession } from "./live.js";
 import { href } from "./route.js";
 import { doings, letterParts, useAgents } from "./team.js";
 import { useLayoutEffect, useState } from "./third_party/hooks.js";
 import { h } from "./third_party/preact.js";
 import { badge, empty, focusHeading, html, problem, submitting } from "./widgets.js";
+import { doubtNotice, failureText, useWrites } from "./writes.js";
 
-/** @typedef {Map<number, {question: Letter, text: string}>} Drafts */
+/** @typedef {Map<number, {question: Letter, text: string, sending?: boolean}>} Drafts */
 
 /**
  * The questions that have the focus or a typed reply, by board. They are kept when the user goes to another screen.
@@ -31,26 +32,31 @@ function ReplyForm({ question, closed, onDone }) {
   const drafts = draftsOf(session);
   const { message, from } = question;
   const [text, setText] = useState(drafts.get(message)?.text ?? "");
-  const [{ busy, error }, setState] = useState(/** @type {Loaded<never> & {busy?: boolean}} */ ({}));
+  const [error, setError] = useState(/** @type {Loaded<never>["error"]} */ (undefined));
+  const { inDoubt, perform } = useWrites();
+  // The draft knows this, because a reply stays on its way while the user leaves the screen and comes back.
+  const isSending = () => Boolean(drafts.get(message)?.sending);
+  const busy = isSending();
   const forgetIfEmpty = () => !drafts.get(message)?.text && drafts.delete(message);
   useLayoutEffect(() => forgetIfEmpty, []);
   /** @param {string} typed */
   const keep = (typed) => {
-    drafts.set(message, { question, text: typed });
+    drafts.set(message, { ...drafts.get(message), question, text: typed });
     setText(typed);
   };
   const reply = submitting(async () => {
-    if (busy) return;
-    setState({ busy: true });
+    if (isSending()) return;
+    drafts.set(message, { question, text, sending: true });
+    setError(undefined);
     try {
-      await send(session, { reply_to: message, text });
+      await perform(session, (write) => send(write, { reply_to: message, text }));
       onDone();
       session.tell(`Replied to ${from}.`);
     } catch (caught) {
-      setState({ error: asProblem(caught) });
-      session.tell(`The reply to ${from} failed.`); // the user may have left this screen
+      drafts.set(message, { question, text });
+      setError(asProblem(caught));
+      session.tell(failureText(`The reply to ${from}`, asProblem(caught))); // the user may have left this screen
     }
-    refreshAll();
   });
   /** @param {KeyboardEvent & {target: HTMLTextAreaElement}} event */
   const onKeyDown = (event) => {
@@ -58,17 +64,17 @@ function ReplyForm({ question, closed, onDone }) {
   };
   /** @param {{target: HTMLTextAreaElement}} event */
   const onInput = ({ target }) => keep(target.value);
-  const dismiss = closed ? onDone : () => session.showDialog(dismissDialog(session, question, onDone));
+  const dismiss = closed ? onDone : () => session.showDialog(dismissDialog(question, onDone));
   const dismissal = closed ? "Remove" : "Dismiss";
   const thread = href("transcript", { desk: question.desk, thread: message });
   // Nothing here is ever disabled, because that would take the focus away.
   return html`<form class="reply" onSubmit=${reply} onFocusIn=${() => keep(text)} onFocusOut=${() => closed || forgetIfEmpty()}>
     <textarea class="prose" name="reply" rows="1" required placeholder="Your reply (Ctrl+Enter sends it)" readOnly=${busy}
       aria-label=${`Your reply to #${message} of ${from}`} value=${text} onInput=${onInput} onKeyDown=${onKeyDown} />
-    <button class="primary" aria-label=${`Reply to #${message}`} aria-disabled=${Boolean(busy)}>Reply</button>
+    <button class="primary" aria-label=${`Reply to #${message}`} aria-disabled=${busy}>${busy ? "Sending…" : "Reply"}</button>
     <button type="button" aria-label=${`${dismissal} #${message}`} onClick=${dismiss}>${dismissal}</button>
     ${closed && !busy && html`<p class="notice warn" role="status"><span>This question is no longer open. <a href=${thread}>Read its thread</a>, or send your reply as well.</span></p>`}
-    ${error && problem(error)}
+    ${inDoubt ? doubtNotice() : error && problem(error)}
   </form>`;
 }
 

@@ -1,6 +1,6 @@
 // Answering the item that a job has assigned to a person. An answer cannot be taken back, and the list may move under the pointer,
 // so even Yes and No go through the dialog.
-import { Problem, post, reader } from "../api.js";
+import { Problem, reader } from "../api.js";
 import { Action } from "../dialog.js";
 import { isAuthenticated } from "../live.js";
 import { previewOf } from "../previews.js";
@@ -31,13 +31,13 @@ const isSame = (a, b) => a.ref === b.ref && a.time === b.time;
 /** @param {Asking} asking */
 export const questionText = ({ input, value }) => (value === undefined ? previewOf(input) : [input && warnings(input), valueBlock(value)]);
 
-/** @param {AwaitedRow} row @param {Asking} shown @param {unknown} value @param {Session} session */
-async function answer({ key, for: person }, shown, value, session) {
+/** @param {AwaitedRow} row @param {Asking} shown @param {unknown} value @param {Session} session @param {Write} write */
+async function answer({ key, for: person }, shown, value, session, write) {
   const now = await loadQuestion(reader(session.board), key, shown);
   if (!now.isOpen) throw new Problem(409, { detail: `${key} no longer waits for an answer` });
   if (!isSame(now, shown)) throw new Problem(409, { detail: "the question has changed since you opened this dialog" });
   /** @type {Answer<"answerItem">} */
-  const { message } = await post(session, "items/answer", { key: now.ref ?? key, value }, isAuthenticated(session) ? undefined : person);
+  const { message } = await write("items/answer", { key: now.ref ?? key, value }, { as: isAuthenticated(session) ? undefined : person });
   return message ? `Answered ${key} as ${person}, but ${message}.` : `Answered ${key} as ${person}.`;
 }
 
@@ -54,7 +54,7 @@ function answerAction(row, asking, label, choice) {
     body: html`${questionText(asking)}
       ${facts({ Item: row.key, "You answer as": row.for, "The job gets": inWords ? "your text, as a string" : String(choice) })}
       ${inWords && html`<label>Your answer<textarea class="prose" name="answer" rows="3" required /></label>`}`,
-    run: (form) => answer(row, asking, choice ?? form.get("answer"), session),
+    run: (form, write) => answer(row, asking, choice ?? form.get("answer"), session, write),
   });
   return h(Action, { label, subject: `to ${row.key}`, roles: WRITERS, dialog });
 }

@@ -1,5 +1,4 @@
 // A job's children are the items that it has posted. These dialogs cancel them after the job itself has ended.
-import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { number, plural } from "../format.js";
 import { h } from "../third_party/preact.js";
@@ -25,11 +24,13 @@ function leftList(counts) {
 
 /**
  * The request selects only parents that have ended. So if a parent was retried or posted meanwhile, its children are left alone.
- * @param {Parents} parents @param {Session} session
+ * @param {Parents} parents @param {Write} write
  */
-async function cancelChildren({ key, pattern, status = "cancelled" }, session) {
+async function cancelChildren({ key, pattern, status = "cancelled" }, write) {
   /** @type {Steered} */
-  const counts = await post(session, "items/cancel", { key, pattern, status, children: true }).catch(countsOfPartial);
+  const counts = await /** @type {Promise<Steered>} */ (write("items/cancel", { key, pattern, status, children: true })).catch(
+    countsOfPartial,
+  );
   const title = `Cancelled ${plural(counts.children ?? 0, "descendant")}.`;
   if (!counts.children_left && !counts.forbidden) return title;
   const spared = counts.forbidden ? `Left alone: ${plural(counts.forbidden, "item")} that you may not cancel.` : "";
@@ -42,16 +43,16 @@ async function cancelChildren({ key, pattern, status = "cancelled" }, session) {
 
 /**
  * Adds the offer to cancel the children to the outcome of a cancel.
- * @param {DialogContent} outcome @param {Steered} counts @param {Parents} parents @param {Session} session @returns {DialogContent}
+ * @param {DialogContent} outcome @param {Steered} counts @param {Parents} parents @returns {DialogContent}
  */
-export const withChildrenLeft = ({ title, body, brief }, counts, parents, session) => ({
+export const withChildrenLeft = ({ title, body, brief }, counts, parents) => ({
   title,
   verb: VERB,
   danger: true,
   brief: `${brief} ${leftText(counts)}.`,
   body: html`${body}${leftList(counts)}
     ${parents.pattern && html`<p>These belong to all cancelled items of <code>${parents.pattern}</code>, also to earlier ones.</p>`}<p>${EFFECT}</p>`,
-  run: () => cancelChildren(parents, session),
+  run: (_, write) => cancelChildren(parents, write),
 });
 
 /** @param {Claim} claim */
@@ -59,11 +60,11 @@ export const cancelChildrenAction = ({ key, status }) =>
   h(Action, {
     label: "Cancel children",
     roles: WRITERS,
-    dialog: (session) => ({
+    dialog: () => ({
       title: `Cancel the unfinished children of ${key}?`,
       verb: VERB,
       danger: true,
       body: html`<p>${EFFECT}</p>`,
-      run: () => cancelChildren({ key, status }, session),
+      run: (_, write) => cancelChildren({ key, status }, write),
     }),
   });

@@ -1,5 +1,4 @@
 // Marking a record as wrong.
-import { post } from "../api.js";
 import { Action, hasRole } from "../dialog.js";
 import { h } from "../third_party/preact.js";
 import { facts, html } from "../widgets.js";
@@ -14,10 +13,10 @@ const dialog = ({ ref, author }, session) => ({
   body: html`${facts({ Board: session.board, Author: author })}
     <p>The record stays readable, but views hide it and searches put it last. All that cites it is flagged. You cannot undo this.</p>
     <label>Reason<input name="reason" placeholder="what is wrong with it" required autocomplete="off" /></label>`,
-  run: async (form) => {
+  run: async (form, write) => {
     const reason = typed(form, "reason");
     if (!reason) throw mistake("the reason is empty", "tell those who relied on the record what is wrong with it");
-    await post(session, "invalidate", { ref, reason });
+    await write("invalidate", { ref, reason });
     return `Invalidated ${ref}.`;
   },
 });

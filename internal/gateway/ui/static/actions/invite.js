@@ -1,6 +1,6 @@
-// The dialogs that invite a person or worker with a login string, or a node with a join string.
-// Such a string is a secret. The page keeps it only in the dialog that shows it, so it is gone when that closes.
-import { post } from "../api.js";
+// The dialogs that make a credential: a login string for a person or worker, a join string for a node, or a bare token.
+// Such a string is a secret. The page keeps it only in the dialog or screen that shows it, so it is gone when that closes.
+import { asProblem } from "../api.js";
 import { Action } from "../dialog.js";
 import { UNITS_MS, visible } from "../format.js";
 import { h } from "../third_party/preact.js";
@@ -43,6 +43,22 @@ const addressField = () => html`<details><summary>If the nodes are behind NAT or
 const listIn = (form, name) => (typed(form, name) ? list(typed(form, name)) : undefined);
 
 /**
+ * Makes a credential. The cluster keeps only a hash of its secret, so the repeat of a request whose answer was lost cannot show that.
+ * @template T @param {Write} write @param {string} path @param {object} request @returns {Promise<T>}
+ */
+async function issue(write, path, request) {
+  try {
+    return await write(path, request);
+  } catch (error) {
+    if (asProblem(error).body.code !== "request_id_reused") throw error;
+    throw mistake(
+      "It was created, but the answer with its secret was lost, so nobody can use it.",
+      "Confirm again to create another. You can revoke the lost one under Access.",
+    );
+  }
+}
+
+/**
  * What the dialog shows once the invitation is made. If the user has closed the dialog by then, the page shows `brief` instead.
  * @param {Invitation} invitation
  * @param {{title: string, command: string, use: string, life: string, more?: unknown}} words
@@ -73,7 +89,6 @@ function boardNotes({ cluster }, boards) {
 const loginDialog = (session, proposed) => ({
   title: "Invite a person or worker",
   verb: "Invite",
-  correctable: true,
   body: html`
     <label>Name, which signs their work<input name="name" placeholder="ann" required autocapitalize="off" autocomplete="off" /></label>
     <fieldset class="roles"><legend>Roles</legend>${Object.entries(ROLES).map(
@@ -86,13 +101,13 @@ const loginDialog = (session, proposed) => ({
       ${expiryField(LOGIN_LIFETIMES, "30 days")}
     </div>
     ${addressField()}`,
-  run: async (form) => {
+  run: async (form, write) => {
     const [principal, life] = [typed(form, "name"), typed(form, "life")];
     const [boards, keys, addresses] = ["boards", "keys", "addresses"].map((name) => listIn(form, name));
     const roles = form.getAll("role");
     if (!roles.length) throw mistake("No role is chosen.", "Choose at least one.");
     const ttl_ms = LOGIN_LIFETIMES[life];
-    return shownOnce(await post(session, "/invitations", { principal, roles, boards, keys, ttl_ms, addresses }), {
+    return shownOnce(await issue(write, "/invitations", { principal, roles, boards, keys, ttl_ms, addresses }), {
       title: `The login string for ${principal}`,
       command: "raftboard login",
       use: "Run this on each machine that needs access. The sign-in form of this dashboard takes the string too.",
@@ -102,19 +117,18 @@ const loginDialog = (session, proposed) => ({
   },
 });
 
-/** @param {Session} session @returns {DialogContent} */
-const joinDialog = (session) => ({
+/** @returns {DialogContent} */
+const joinDialog = () => ({
   title: "Invite a node",
   verb: "Invite",
-  correctable: true,
   body: html`<p>A join string admits any number of nodes until it expires or you revoke it. A node gets all data and the key of the
     cluster's authority, so whoever holds the string can take over the cluster.</p>
     ${expiryField(JOIN_LIFETIMES, "1 hour")}
     ${addressField()}`,
-  run: async (form) => {
+  run: async (form, write) => {
     const life = typed(form, "life");
     const ttl_ms = JOIN_LIFETIMES[life];
-    return shownOnce(await post(session, "/invitations", { node: true, ttl_ms, addresses: listIn(form, "addresses") }), {
+    return shownOnce(await issue(write, "/invitations", { node: true, ttl_ms, addresses: listIn(form, "addresses") }), {
       title: "The join string",
       command: "raftboard serve --join",
       use: "Run this on each new machine. The node then appears under Cluster.",
@@ -122,6 +136,32 @@ const joinDialog = (session) => ({
     });
   },
 });
+
+/** @param {Session} session @param {(secret: string) => void} created @returns {DialogContent} */
+const tokenDialog = (session, created) => ({
+  title: `Create a token for the board ${session.board}`,
+  verb: "Create",
+  body: html`
+    <label>Name<input name="name" placeholder="scout" required /></label>
+    <label>Role<select name="role">${["worker", "observer", "orchestrator", "supervisor"].map((role) => html`<option>${role}</option>`)}</select></label>
+    <label>Days until it expires<input name="days" type="number" min="1" defaultValue="30" required /></label>`,
+  run: async (form, write) => {
+    const request = {
+      principal: form.get("name"),
+      roles: [form.get("role")],
+      boards: [session.board],
+      ttl_ms: Number(form.get("days")) * day,
+    };
+    /** @type {Answer<"createToken">} */
+    const { token } = await issue(write, "/tokens", request);
+    created(token);
+    return `Created a token for ${request.principal}.`;
+  },
+});
+
+/** @param {(secret: string) => void} created */
+export const createTokenAction = (created) =>
+  h(Action, { label: "Create a token", roles: ["operator"], dialog: (session) => tokenDialog(session, created) });
 
 /** @param {Proposal} proposed */
 export const inviteAction = (proposed = {}) =>

@@ -1,5 +1,4 @@
 // Writing to agents. Every message that the dashboard sends is marked as written by a person.
-import { post } from "../api.js";
 import { Action, hasRole } from "../dialog.js";
 import { visible } from "../format.js";
 import { useSession } from "../live.js";
@@ -17,28 +16,27 @@ export function whyNoMessages(session) {
     return "You cannot reply, because your token only reads. Sign in with one that may write, such as a worker's.";
 }
 
-/** @param {Session} session @param {{to?: string[], reply_to?: number, text: string}} letter @returns {Promise<Answer<"sendMessage">>} */
-export async function send(session, letter) {
+/** @param {Write} write @param {{to?: string[], reply_to?: number, text: string}} letter @returns {Promise<Answer<"sendMessage">>} */
+export async function send(write, letter) {
   if (!letter.text.trim()) throw mistake("the message is empty", "write some text first");
-  return post(session, "inbox", { ...letter, person: true });
+  return write("inbox", { ...letter, person: true });
 }
 
 /** @param {string} label @param {boolean} focused */
 const messageField = (label, focused, text = "") =>
   html`<label>${label}<textarea class="prose" name="text" rows="4" required autofocus=${focused} defaultValue=${text} /></label>`;
 
-/** @param {Session} session @param {string} name @returns {DialogContent} */
-const messageDialog = (session, name) => ({
+/** @param {string} name @returns {DialogContent} */
+const messageDialog = (name) => ({
   title: name ? `Send a message to ${name}` : "Send a message",
   verb: "Send",
-  correctable: true,
   body: html`${textField("To, with commas between names", "to", "scout, analyst", name)}
     ${messageField("Message", Boolean(name))}
     <small>An item's key reaches its present and later attempts, and “all” reaches everybody.</small>
     <small>Messages are not private: they are part of the transcript.</small>`,
-  run: async (form) => {
+  run: async (form, write) => {
     const to = String(form.get("to")).match(/[^\s,]+/g) ?? [];
-    const { absent = [] } = await send(session, { to, text: String(form.get("text")) });
+    const { absent = [] } = await send(write, { to, text: String(form.get("text")) });
     // A recipient with a slash is the key of an item. Any other is the name of an agent.
     const names = absent.filter((name) => !name.includes("/"));
     const ended = absent.filter((name) => name.includes("/")).map((key) => ` ${key} has ended, so only a retry gets it.`);
@@ -47,26 +45,24 @@ const messageDialog = (session, name) => ({
   },
 });
 
-/** @param {Session} session @param {Letter} letter @returns {DialogContent} */
-const replyDialog = (session, letter) => ({
+/** @param {Letter} letter @returns {DialogContent} */
+const replyDialog = (letter) => ({
   title: `Reply to ${letter.from}`,
   verb: "Reply",
-  correctable: true,
   body: [valueBlock(letter.text), messageField("Your reply", true)],
-  run: async (form) => {
-    await send(session, { reply_to: letter.message, text: String(form.get("text")) });
+  run: async (form, write) => {
+    await send(write, { reply_to: letter.message, text: String(form.get("text")) });
     return `Replied to ${letter.from}.`;
   },
 });
 
-/** @param {Session} session @param {Letter} letter @param {() => void} done @returns {DialogContent} */
-export const dismissDialog = (session, letter, done) => ({
+/** @param {Letter} letter @param {() => void} done @returns {DialogContent} */
+export const dismissDialog = (letter, done) => ({
   title: `Dismiss question #${letter.message} of ${letter.from}?`,
   verb: "Dismiss",
-  correctable: true,
   body: html`<p>${visible(letter.from)} gets this reply, so that it stops waiting.</p>${messageField("Reply", false, DISMISSAL)}`,
-  run: async (form) => {
-    await send(session, { reply_to: letter.message, text: String(form.get("text")) });
+  run: async (form, write) => {
+    await send(write, { reply_to: letter.message, text: String(form.get("text")) });
     done();
     return `Dismissed question #${letter.message}.`;
   },
@@ -80,7 +76,7 @@ function MessageAction(props) {
 
 /** Without a name, the user types the recipients. */
 export const messageAction = (name = "") =>
-  h(MessageAction, { label: name ? "Message" : "Send a message", subject: name, dialog: (session) => messageDialog(session, name) });
+  h(MessageAction, { label: name ? "Message" : "Send a message", subject: name, dialog: () => messageDialog(name) });
 
 /** @param {{claim: Claim}} props */
 function ItemMessageAction({ claim }) {
@@ -95,4 +91,4 @@ export const itemMessageAction = (claim) => h(ItemMessageAction, { claim });
 
 /** @param {Letter} letter */
 export const replyAction = (letter) =>
-  h(MessageAction, { label: "Reply", subject: `to #${letter.message}`, dialog: (session) => replyDialog(session, letter) });
+  h(MessageAction, { label: "Reply", subject: `to #${letter.message}`, dialog: () => replyDialog(letter) });

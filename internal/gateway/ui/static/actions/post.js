@@ -1,5 +1,4 @@
 // Posting one item.
-import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
@@ -15,15 +14,15 @@ function dialog(session) {
   return {
     title: `Post an item to the board ${session.board}`,
     verb: "Post",
-    correctable: true,
     body: html`<label>Key (end it with / to have a name generated)<input name="key" defaultValue=${queue.split("*")[0]} required autocapitalize="off" autocomplete="off" /></label>
       ${itemFields(initial, {})}${files.field}`,
-    run: async (form) => {
+    run: async (form, write) => {
       const key = typed(form, "key");
       // A key that ends in "/", "/*" or "/**" names a queue, in which the node generates the item's key.
       const place = /\/\*{0,2}$/.test(key) ? { to: key } : { key };
       const item = { ...changesIn(form, initial), ...place, value: valueIn(form) };
-      const posted = await post(session, "items", { ...item, attachments: await files.attachments(form) });
+      /** @type {Answer<"postItems">} */
+      const posted = await write("items", { ...item, attachments: await files.attachments(form) });
       return `Posted ${posted.key}.`;
     },
   };

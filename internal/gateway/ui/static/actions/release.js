@@ -1,5 +1,5 @@
 // Takes held items from their holders, and puts them back into the queue.
-import { post } from "../api.js";
+import { dryRun } from "../api.js";
 import { html } from "../widgets.js";
 import { nameOf, selectionOf, targetFacts } from "./target.js";
 
@@ -10,15 +10,16 @@ const EFFECT =
 export async function releaseDialog(target, session) {
   const request = { ...selectionOf(target), stalled: target.filter?.status === "stalled" || undefined };
   // For a filter, the node needs the number of items that we expect it to match. A dry run counts them.
-  const expect = target.filter && (await post(session, "items/release", { ...request, dry_run: true })).count;
+  const expect = target.filter && (await dryRun(session, "items/release", request)).count;
   const subject = nameOf(target, expect);
   return {
     title: `Release ${subject}?`,
     verb: "Release",
     body: html`<p>${EFFECT}</p>${targetFacts(target, session)}
       <label>Reason, for the next worker<input name="reason" /></label>`,
-    run: async (form) => {
-      const { skipped } = await post(session, "items/release", { ...request, expect, reason: form.get("reason") || undefined });
+    run: async (form, write) => {
+      /** @type {Answer<"releaseItems">} */
+      const { skipped } = await write("items/release", { ...request, expect, reason: form.get("reason") || undefined });
       return `Released ${subject}${skipped ? `, except ${skipped} whose state did not allow it` : ""}.`;
     },
   };

@@ -1,5 +1,4 @@
 // The dialogs that change the rule of a queue, which can pause it, limit it, or keep it open for more items.
-import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { rateText } from "../format.js";
 import { ruleBadges } from "../queues.js";
@@ -20,18 +19,16 @@ import { LEADS } from "./roles.js";
 /**
  * @param {Change} change
  * @param {string | undefined} pattern The queue's pattern. If it is undefined, the user types one into the form.
- * @param {Session} session
  * @returns {DialogContent}
  */
-const dialog = ({ verb, past, body, fields, stillApplies }, pattern, session) => ({
+const dialog = ({ verb, past, body, fields, stillApplies }, pattern) => ({
   title: pattern ? `${verb} ${pattern}?` : verb,
   verb,
-  correctable: true,
   body: html`${body}${textField("Reason", "reason")}`,
-  run: async (form) => {
+  run: async (form, write) => {
     const request = { pattern: pattern ?? typed(form, "pattern"), ...fields(form), reason: typed(form, "reason") };
     /** @type {Answer<"setQueueRule", "changed"> & {rules: Rule[]}} */
-    const { changed, rules } = await post(session, "queues", request);
+    const { changed, rules } = await write("queues", request);
     let title = changed ? `${past} ${request.pattern}.` : `The rule of ${request.pattern} was like that already.`;
     for (const rule of rules) if (rule.budgets?.some((b) => b.stops)) title += ` ${rule.pattern} has spent its budget; Limit raises it.`;
     const others = rules.filter((other) => other.pattern !== request.pattern && stillApplies?.(other));
@@ -47,7 +44,7 @@ const dialog = ({ verb, past, body, fields, stillApplies }, pattern, session) =>
 
 /** @param {Change} change @param {string} [pattern] @param {boolean} [quiet] */
 const button = (change, pattern, quiet) =>
-  h(Action, { label: change.verb, subject: pattern, roles: LEADS, quiet, dialog: (session) => dialog(change, pattern, session) });
+  h(Action, { label: change.verb, subject: pattern, roles: LEADS, quiet, dialog: () => dialog(change, pattern) });
 
 /**
  * @param {string} verb

@@ -1,5 +1,5 @@
 // The dialogs that cancel, retry, redo, accept and edit one item, or all that a filter matches.
-import { post, reader } from "../api.js";
+import { dryRun, reader } from "../api.js";
 import { number, plural } from "../format.js";
 import { html } from "../widgets.js";
 import { filePicker } from "./attach.js";
@@ -41,9 +41,9 @@ function outdatedItems({ outdated = 0, outdated_keys: keys = [] }) {
 
 /**
  * Words what the action did. It returns a short message, or new content for the dialog if some items were left alone.
- * @param {Steering} steering @param {Target} target @param {Steered} counts @param {Session} session
+ * @param {Steering} steering @param {Target} target @param {Steered} counts
  */
-function outcome(steering, target, counts, session) {
+function outcome(steering, target, counts) {
   const dependents = counts.dependents ? ` and ${plural(counts.dependents, "dependent")}` : "";
   const leases = steering.route === "cancel" && counts.held ? `, which ended ${plural(counts.held, "lease")}` : "";
   const changed = counts.changed || counts.dependents || counts.children || counts.withdrawn;
@@ -61,7 +61,7 @@ function outcome(steering, target, counts, session) {
   );
   const body = notes.map(([heading, lines]) => notice(heading, lines));
   const report = { title, verb: steering.verb, body, brief: [title, ...notes.flat(2)].join(" ") };
-  if (counts.children_left) return withChildrenLeft(report, counts, selectionOf(target), session);
+  if (counts.children_left) return withChildrenLeft(report, counts, selectionOf(target));
   return notes.length ? report : title;
 }
 
@@ -75,9 +75,11 @@ async function steeringDialog(steering, target, session) {
   // the item's status. An edit by key needs none, because it takes an item of any status.
   const status = target.filter?.status || (route === "retry" ? target.match?.claim?.status : undefined);
   const selection = { ...selectionOf(target), ...(steering.selects ?? { status }) };
-  /** @type {(fields?: object) => Promise<Steered>} */
-  const send = (fields) => post(session, `items/${route}`, { ...selection, ...fields }).catch(countsOfPartial);
-  const count = () => send({ ...steering.trial, dry_run: true });
+  /** @type {(write: Write, fields: object) => Promise<Steered>} */
+  const send = (write, fields) =>
+    write(`items/${route}`, { ...selection, ...fields }).then((counts) => /** @type {Steered} */ (counts), countsOfPartial);
+  /** @type {() => Promise<Steered>} */
+  const count = () => dryRun(session, `items/${route}`, { ...selection, ...steering.trial });
 
   /**
    * `shown` has the counts that the user confirms. `news` is empty at first, and says why if the dialog asks a second time.
@@ -87,16 +89,15 @@ async function steeringDialog(steering, target, session) {
     title: `${verb} ${nameOf(target, shown.changed)}?`,
     verb: `${route === "edit" ? "Change" : verb} ${shown.changed === 1 ? "the item" : plural(shown.changed, "item")}`,
     danger: route === "cancel",
-    correctable: Boolean(target.filter) || route === "edit",
     brief: `Nothing was changed. ${news.join(" ")}`,
     body: html`${targetFacts(target, session)}${steering.body(shown)}
       ${notice("These will be left alone:", leftAlone(steering, shown))}${notice("Nothing was changed.", news)}`,
-    run: async (form) => {
+    run: async (form, write) => {
       const fields = await steering.fields(form);
       // Workers take items all the time, so it is fine if fewer items match now than the dialog showed. If more match, we ask
       // for a second confirmation, and `news` says why. We never ask a third time, or nobody could act on a growing list.
       const now = target.filter && !news.length ? await count() : shown;
-      if (now.changed <= shown.changed) return outcome(steering, target, await send(fields), session);
+      if (now.changed <= shown.changed) return outcome(steering, target, await send(write, fields));
       return dialog(now, [
         `The filter now matches ${plural(now.changed, "item")}, not ${number(shown.changed)}. Confirm again to include all that match.`,
       ]);

@@ -1,12 +1,12 @@
 // An item's record does not say whether the board would take a retry of it, once its input has gone wrong. So a dry run asks.
-import { asProblem, post } from "../api.js";
+import { asProblem, dryRun } from "../api.js";
 import { hasRole } from "../dialog.js";
 import { useLive, useSession } from "../live.js";
 import { WRITERS } from "./roles.js";
 
 /** Any other error than a refusal counts as a yes, and the dialog then shows it. @param {Session} session @param {object} request */
 const wouldRetry = (session, request) =>
-  post(session, "items/retry", { ...request, dry_run: true }).then(
+  dryRun(session, "items/retry", request).then(
     (/** @type {Steered} */ { changed }) => changed > 0,
     (error) => ![409, 410].includes(asProblem(error).status),
   );

@@ -1,6 +1,5 @@
 // The triggers that post by the clock.
 import { LEADS } from "../actions/roles.js";
-import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { duration, exactDuration, moment, number, plural, visible } from "../format.js";
 import { useSession } from "../live.js";
@@ -30,12 +29,12 @@ function pauseAction({ name, paused }) {
   const [verb, effect] = paused
     ? ["Resume", "It posts again at its next time. The times that passed while it was paused post nothing."]
     : ["Pause", "It posts nothing until you resume it. The items that it has posted go on."];
-  /** @type {(session: Session) => DialogContent} */
-  const dialog = (session) => ({
+  /** @type {() => DialogContent} */
+  const dialog = () => ({
     title: `${verb} the schedule ${name}?`,
     verb,
     body: html`<p>${effect}</p>`,
-    run: () => post(session, `triggers/${name}/${verb.toLowerCase()}`, {}).then(() => `${verb}d the schedule ${name}.`),
+    run: (_, write) => write(`triggers/${name}/${verb.toLowerCase()}`, {}).then(() => `${verb}d the schedule ${name}.`),
   });
   return h(Action, { label: verb, subject: `the schedule ${name}`, roles: LEADS, quiet: !paused, dialog });
 }

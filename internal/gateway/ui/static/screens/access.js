@@ -1,6 +1,6 @@
 // The screen Access: it invites people, workers and nodes, and lists and revokes their credentials.
 import { inviteAction, inviteNodeAction } from "../actions/invite.js";
-import { remove, switchToken } from "../api.js";
+import { switchToken } from "../api.js";
 import { Action, hasRole } from "../dialog.js";
 import { duration, number, visible } from "../format.js";
 import { isAuthenticated, useLive, useSession } from "../live.js";
@@ -45,8 +45,8 @@ function revokeDialog(session, record) {
     }
     <p>${effect} You cannot undo this.</p>
     ${facts({ Roles: record.roles.join(", "), Reaches: !join && reachText(record), "Made by": record.author, Expires: expiryText(record) })}`,
-    run: async () => {
-      await remove(session, `/tokens/${id}`);
+    run: async (_, write) => {
+      await write(`/tokens/${id}`, undefined, { method: "DELETE" });
       if (own) switchToken();
       return `Revoked ${what}.`;
     },

@@ -1,31 +1,8 @@
 // The screen Cluster: its health, nodes, memory and disk budgets, and elections.
-import { post } from "../api.js";
-import { Action } from "../dialog.js";
+import { stepDownAction } from "../actions/stepdown.js";
 import { bytes, duration, exactDuration, number, plural, visible } from "../format.js";
 import { useSession } from "../live.js";
-import { h } from "../third_party/preact.js";
 import { age, badge, card, html, table, tile } from "../widgets.js";
-
-/**
- * The request names the successor. So if it is sent twice, it does not make the new leader step down too.
- * @param {ClusterNode} leader @param {ClusterNode[]} successors
- */
-const stepDown = (leader, successors) =>
-  h(Action, {
-    label: "Step down",
-    subject: leader.name,
-    roles: ["operator"],
-    dialog: (session) => ({
-      title: `Make ${leader.name} step down?`,
-      verb: "Step down",
-      body: html`<p>Writes pause for a moment, and workers keep their leases.</p>
-    <label>Next leader<select name="to">${successors.map((node) => html`<option>${node.name}</option>`)}</select></label>`,
-      run: async (form) => {
-        await post(session, "/cluster/step-down", { to: form.get("to") });
-        return `Handed the lead to ${form.get("to")}.`;
-      },
-    }),
-  });
 
 /** @param {ClusterNode} node */
 function newestBackup({ backups }) {
@@ -134,7 +111,7 @@ export function ClusterScreen() {
         ["Free disk", ifReachable((node) => bytes(node.disk_free_bytes)), "number tight"],
         ["Newest backup", ifReachable(newestBackup), "number tight"],
         ["Uptime", ifReachable((node) => duration(node.uptime_ms)), "number tight"],
-        ["Action", (node) => node.role === "leader" && successors.length > 0 && stepDown(node, successors), "action"],
+        ["Action", (node) => node.role === "leader" && successors.length > 0 && stepDownAction(node, successors), "action"],
       ]),
     )}
     ${!cluster.unapplied_entries && storeCard(nodes)}

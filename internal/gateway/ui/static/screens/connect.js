@@ -1,10 +1,8 @@
 // The screen Connect: the commands and environment variables with which an agent or a worker reaches this board.
-import { inviteAction } from "../actions/invite.js";
-import { behindProxy, post } from "../api.js";
-import { Action } from "../dialog.js";
+import { createTokenAction, inviteAction } from "../actions/invite.js";
+import { behindProxy } from "../api.js";
 import { isAuthenticated, useSession } from "../live.js";
 import { useState } from "../third_party/hooks.js";
-import { h } from "../third_party/preact.js";
 import { card, copyButton, html } from "../widgets.js";
 
 /** @param {string} title @param {string} text */
@@ -58,26 +56,6 @@ function snippets(session, secret) {
   };
 }
 
-/** @param {Session} session @param {(secret: string) => void} created @returns {DialogContent} */
-const tokenDialog = (session, created) => ({
-  title: `Create a token for the board ${session.board}`,
-  verb: "Create",
-  body: html`
-    <label>Name<input name="name" placeholder="scout" required /></label>
-    <label>Role<select name="role">${["worker", "observer", "orchestrator", "supervisor"].map((role) => html`<option>${role}</option>`)}</select></label>
-    <label>Days until it expires<input name="days" type="number" min="1" defaultValue="30" required /></label>`,
-  run: async (form) => {
-    const request = {
-      principal: form.get("name"),
-      roles: [form.get("role")],
-      boards: [session.board],
-      ttl_ms: Number(form.get("days")) * 86400000,
-    };
-    created((await post(session, "/tokens", request)).token);
-    return `Created a token for ${request.principal}.`;
-  },
-});
-
 /** @param {Session} session */
 const invitationCard = ({ board }) =>
   card(
@@ -107,11 +85,7 @@ export function Connect() {
   return [
     invitationCard(session),
     examples,
-    card(
-      "Without a login",
-      html`<article>${advice}</article>`,
-      h(Action, { label: "Create a token", roles: ["operator"], dialog: () => tokenDialog(session, setSecret) }),
-    ),
+    card("Without a login", html`<article>${advice}</article>`, createTokenAction(setSecret)),
     snippet("The environment", environment),
     forWindows,
     snippet("HTTP", curl),

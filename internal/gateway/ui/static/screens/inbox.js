@@ -1,42 +1,43 @@
 // The screen Inbox: the messages to the user.
 import { messageAction, replyAction } from "../actions/messages.js";
 import { WRITERS } from "../actions/roles.js";
-import { asProblem, post } from "../api.js";
+import { asProblem } from "../api.js";
 import { hasRole } from "../dialog.js";
 import { KINDS } from "../feed.js";
 import { plural } from "../format.js";
-import { refreshAll, useChanges, useLive, useSession } from "../live.js";
+import { useChanges, useLive, useSession } from "../live.js";
 import { countText, letterCount, letterParts } from "../team.js";
+import { h } from "../third_party/preact.js";
 import { badge, card, empty, focusHeading, html, pager, show, tabs } from "../widgets.js";
+import { failureText, useWrites } from "../writes.js";
 
 const PAGE = 20;
 
-/**
- * Marks messages as read, but only up to the last one that the user was shown.
- * @param {Session} session @param {Letters} unread
- */
-async function markRead(session, { messages, more }) {
-  try {
-    await post(session, "inbox/read", { through: messages.at(-1)?.message });
-    session.tell(`Marked ${plural(messages.length, "message")} as read.`);
-    // With no unread message left, the button that has the focus is about to vanish.
-    if (!more) focusHeading();
-  } catch (error) {
-    session.tell(`Marking as read failed: ${asProblem(error).message}`);
+/** Marks messages as read, but only up to the last one that the user was shown. @param {{page: Letters}} props */
+function MarkRead({ page: { messages, more } }) {
+  const session = useSession();
+  const { busy, perform } = useWrites();
+  async function mark() {
+    if (busy) return;
+    try {
+      await perform(session, (write) => write("inbox/read", { through: messages.at(-1)?.message }));
+      session.tell(`Marked ${plural(messages.length, "message")} as read.`);
+      // With no unread message left, the button that has the focus is about to vanish.
+      if (!more) focusHeading();
+    } catch (error) {
+      session.tell(failureText("Marking as read", asProblem(error)));
+    }
   }
-  refreshAll();
+  return html`<button type="button" disabled=${session.offline} aria-disabled=${Boolean(busy)} onClick=${mark}>Mark these as read</button>`;
 }
 
 /** @param {Session} session @param {Letters} page */
-function unreadFooter(session, page) {
-  const { messages, more } = page;
-  if (!messages.length) return false;
-  const button = html`<button type="button" disabled=${session.offline} onClick=${() => markRead(session, page)}>Mark these as read</button>`;
-  return html`<footer class="toolbar">
-    ${hasRole(session, WRITERS) ? button : "You cannot mark messages as read, because your token only reads."}
-    ${more > 0 && html`<small>${countText(more)} more after these</small>`}
+const unreadFooter = (session, page) =>
+  page.messages.length > 0 &&
+  html`<footer class="toolbar">
+    ${hasRole(session, WRITERS) ? h(MarkRead, { page }) : "You cannot mark messages as read, because your token only reads."}
+    ${page.more > 0 && html`<small>${countText(page.more)} more after these</small>`}
   </footer>`;
-}
 
 export function Inbox() {
   const session = useSession();

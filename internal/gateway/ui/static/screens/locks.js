@@ -1,6 +1,5 @@
 // The screen Locks: who has locked which paths, and who waits for them.
 import { LEADS } from "../actions/roles.js";
-import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { duration, number, visiblePath } from "../format.js";
 import { useLive, useSession } from "../live.js";
@@ -14,23 +13,24 @@ const MOST_WAITING = 200;
 
 /**
  * The request names the generation, so that it cannot end a later lock that the user did not see.
- * @param {Session} session @param {PathLock} lock @returns {DialogContent}
+ * @param {PathLock} lock @returns {DialogContent}
  */
-const unlockDialog = (session, { path, holder, item, generation }) => ({
+const unlockDialog = ({ path, holder, item, generation }) => ({
   title: `Take this lock from ${holder}?`,
   verb: "Force unlock",
   danger: true,
   body: html`<p>The holder is told that it lost the lock, and the next in line gets it. The board cannot stop the holder from writing to the file.</p>
     ${facts({ Path: html`<span class="key path">${visiblePath(path)}</span>`, Holder: holder, "For the item": item, Generation: generation })}`,
-  run: async () => {
-    const { unlocked } = await post(session, "locks/release", { paths: [path], generation, force: true });
+  run: async (_, write) => {
+    /** @type {Answer<"unlockPaths">} */
+    const { unlocked } = await write("locks/release", { paths: [path], generation, force: true });
     return unlocked ? `Ended the lock of ${holder}.` : `The lock of ${holder} had already ended.`;
   },
 });
 
 /** @param {PathLock} lock */
 const unlockAction = (lock) =>
-  h(Action, { label: "Force unlock", subject: visiblePath(lock.path), roles: LEADS, dialog: (session) => unlockDialog(session, lock) });
+  h(Action, { label: "Force unlock", subject: visiblePath(lock.path), roles: LEADS, dialog: () => unlockDialog(lock) });
 
 /** @type {Column<PathLock>} */
 const PATH = ["Path", (l) => html`<span class="clamp tall" title=${visiblePath(l.path)}>${pathLink(l.path)}</span>`, "item"];
