@@ -18,9 +18,17 @@ func (b *Board) Logs(ctx context.Context, q *wirepb.LogsQuery, opts ReadOptions)
 }
 
 // Runs counts the items of each run. A run is a group of nested keys, such as claims/monday/**.
+// With Flat, groups such as claims/* come first.
 func (b *Board) Runs(ctx context.Context, q *wirepb.RunsQuery, opts ReadOptions) (*wirepb.RunsAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Runs{Runs: q}})
 	return resp.GetRuns(), at, err
+}
+
+// Tree adds up the statuses and counts of an item, its job's children and theirs. The first row has the totals, and a page of the
+// children follows. Without a key, each row is a job that has children and no parent.
+func (b *Board) Tree(ctx context.Context, q *wirepb.TreeQuery, opts ReadOptions) (*wirepb.TreeAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Tree{Tree: q}})
+	return resp.GetTree(), at, err
 }
 
 // Report stores the output, progress and counts of several of the caller's attempts in one command. The board may refuse single

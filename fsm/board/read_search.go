@@ -47,6 +47,21 @@ func ItemPattern(b *state.Board, text string) (state.Pattern, *boardpb.Result) {
 	return p, r
 }
 
+// ItemAt returns the item that a read names by its key.
+func ItemAt(b *state.Board, key string) (*boardpb.Lease, *boardpb.Result) {
+	if why := state.CheckKey(key); why != "" {
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "key", Message: "key: " + why}
+	}
+	if _, r := ItemPattern(b, key); r != nil {
+		return nil, r
+	}
+	l := b.Lease(key)
+	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED {
+		return nil, Explain(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: FieldItem})
+	}
+	return l, nil
+}
+
 // ReadPattern parses the pattern of a read of keys, and refuses one that meets no namespace.
 func ReadPattern(b *state.Board, text string) (state.Pattern, *boardpb.Result) {
 	return readPattern(b, text)

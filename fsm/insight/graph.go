@@ -56,15 +56,9 @@ type graphWalk struct {
 
 // GraphOf walks from an item in both directions. It neither shows nor walks through a key or pattern that visible rejects.
 func GraphOf(b *state.Board, key string, depth, limit uint32, visible func(key string) bool) (Graph, *boardpb.Result) {
-	if why := state.CheckKey(key); why != "" {
-		return Graph{}, badField("key", why)
-	}
-	if _, r := board.ItemPattern(b, key); r != nil {
+	l, r := board.ItemAt(b, key)
+	if r != nil {
 		return Graph{}, r
-	}
-	l := b.Lease(key)
-	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED {
-		return Graph{}, board.Explain(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: board.FieldItem})
 	}
 	root := &Node{Key: key, Status: l.Status(), lease: l}
 	g := &graphWalk{Graph: Graph{Nodes: []*Node{root}}, b: b, visible: visible, byKey: map[string]*Node{key: root}, drawn: map[Edge]bool{},

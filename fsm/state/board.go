@@ -93,6 +93,7 @@ type board struct {
 	lineage       lineageIndex
 	suspend       suspendIndex
 	family        *stringMap // the children of jobs (see lineage_family.go)
+	shownFamily   *stringMap // the copy of family that Views hold; nil after a change
 	adopted       int        // how many of them a job has only taken over
 	neededBy      links
 	onceNeededBy  links      // the same for dependents that are done or cancelled

@@ -58,6 +58,7 @@ type stringMap btree.Map[string, string]
 func newStringMap(degree int) *stringMap { return (*stringMap)(btree.NewMap[string, string](degree)) }
 
 func (c *stringMap) Len() int                            { return (*btree.Map[string, string])(c).Len() }
+func (c *stringMap) Copy() *stringMap                    { return (*stringMap)((*btree.Map[string, string])(c).Copy()) }
 func (c *stringMap) Min() (string, string, bool)         { return (*btree.Map[string, string])(c).Min() }
 func (c *stringMap) Scan(each func(string, string) bool) { (*btree.Map[string, string])(c).Scan(each) }
 func (c *stringMap) Get(key string) (string, bool) {

@@ -1,8 +1,6 @@
 package state
 
 import (
-	"strings"
-
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
@@ -71,6 +69,9 @@ func (b *board) followFamily(key string, old, l *boardpb.Lease) {
 	if was && is && old.PostedPos == l.PostedPos && parentLinkOf(old) == parentLinkOf(l) {
 		return
 	}
+	if was || is {
+		b.shownFamily = nil
+	}
 	if was {
 		for _, entry := range familyEntries(old) {
 			b.families().Delete(entry)
@@ -122,10 +123,7 @@ func (x *Txn) DescendsFrom(l, ancestor *boardpb.Lease) bool {
 
 // eachLinked visits the keys of the items that linked to a parent before this Txn, from an entry of the index on.
 func (x *Txn) eachLinked(parent parentLink, from string, each func(key string) bool) {
-	prefix := childrenEntries(parent.sum)
-	x.b.families().Ascend(max(entryByParent(parent, 0), from), func(entry, key string) bool {
-		return strings.HasPrefix(entry, prefix) && each(key)
-	})
+	eachLinkedIn(x.b.families(), parent, from, each)
 }
 
 // NextChildren lists the keys of up to limit children of parent: those that follow the child behind, or its first if behind is nil.

@@ -20,7 +20,7 @@ func (b *board) recount() {
 	b.followers, b.doneFollowers = links{}, links{}
 	b.locks = links{}
 	b.sentBack = links{}
-	b.lineage, b.family, b.adopted = lineageIndex{}, nil, 0
+	b.lineage, b.family, b.shownFamily, b.adopted = lineageIndex{}, nil, nil, 0
 	// Methods such as followRuns update an index for a change from an old value to a new one. Here the old value is always nil.
 	runsTable.on(b).scan(func(_ string, r *Record[*boardpb.PatternRuns]) bool { b.followRuns(nil, r.newest()); return true })
 	b.indexRules()

@@ -44,6 +44,12 @@ func countStatus(c *boardpb.NamespaceCounts, s boardpb.ItemStatus, n uint64) {
 	}
 }
 
+// CountStatus adds n items with one status to c.
+func CountStatus(c *boardpb.NamespaceCounts, s boardpb.ItemStatus, n uint64) {
+	countStatus(c, s, n)
+	c.Entries += n
+}
+
 // CountItem adds an item to the counts of a pattern, or with sign -1 takes it away.
 func CountItem(c *boardpb.NamespaceCounts, l *boardpb.Lease, sign int) {
 	countLease(c, l, sign)

@@ -185,6 +185,17 @@ func (b *Board) Removed(p Pattern) (atLeast, atMost uint64, incomplete bool) {
 	return atLeast, atMost, removed.GetIncomplete() || forgotUncounted
 }
 
+// LastRemovalPos is the place in the order of posting at which the board last removed an item that the reader's token may reach, or 0.
+func (b *Board) LastRemovalPos() (pos uint64) {
+	removed, _ := removedTable.in(b.published).get(removedKey, b.at)
+	for _, g := range removed.GetGroups() {
+		if b.Scope().Overlaps(groupPattern(g)) {
+			pos = max(pos, g.RemovedPos)
+		}
+	}
+	return pos
+}
+
 // removed copies the counts into a fork. It ignores the fork's rev, because no fork can be made at a rev before a removal.
 func (f *forking) removed() {
 	removedTable.walk(f.then, func(v *boardpb.Removed) bool { return f.carry("removed", v, 0) })

@@ -124,8 +124,7 @@ func (b *Board) CountStatuses(prefix string, matches func(key string) bool) *boa
 	c := new(boardpb.NamespaceCounts)
 	b.packedLeases(prefix, func(key string, l *packed) bool {
 		if isItemRecord(key, l) && matches(key) {
-			countStatus(c, l.status(), 1)
-			c.Entries++
+			CountStatus(c, l.status(), 1)
 		}
 		return strings.HasPrefix(key, prefix)
 	})

@@ -25,6 +25,7 @@ type publishedTrees struct {
 	awaited     *stringSet
 	asked       *stringSet
 	outdated    *stringSet
+	family      publishedFamily
 }
 
 func treesOf(b *Board) *publishedTrees { return b.trees.(*publishedTrees) }

@@ -41,6 +41,12 @@ func (x *Txn) ItemCounts(key string) (v *boardpb.ItemCounts) {
 // PutItemCounts stages the counts of an item.
 func (x *Txn) PutItemCounts(v *boardpb.ItemCounts) { countsTable.put(x, v.Key, v, false) }
 
+// CountsOfItem returns what the attempts at an item have counted, or nil.
+func (b *Board) CountsOfItem(key string) *boardpb.ItemCounts {
+	v, _ := countsTable.in(b.published).get(key, b.at)
+	return v
+}
+
 // ItemCounts calls each for the counts of the items that match a pattern, by key.
 func (b *Board) ItemCounts(p Pattern, each func(*boardpb.ItemCounts)) {
 	prefix, literal := p.Prefix(), p.Literal()

@@ -801,6 +801,7 @@ type RunsQuery struct {
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // "" is all
 	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`    // 50, at most 1000
 	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	Flat          bool                   `protobuf:"varint,4,opt,name=flat,proto3" json:"flat,omitempty"` // first list the shorter keys too, in groups such as claims/*
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -856,6 +857,13 @@ func (x *RunsQuery) GetAfter() string {
 	return ""
 }
 
+func (x *RunsQuery) GetFlat() bool {
+	if x != nil {
+		return x.Flat
+	}
+	return false
+}
+
 type RunsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Runs          []*RunRow              `protobuf:"bytes,1,rep,name=runs,proto3" json:"runs,omitempty"`
@@ -909,14 +917,15 @@ func (x *RunsAnswer) GetNext() string {
 }
 
 type RunRow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Counts        *pb.NamespaceCounts    `protobuf:"bytes,1,opt,name=counts,proto3" json:"counts,omitempty"` // with the pattern of the run, such as claims/monday/**
-	Sums          []*pb.Count            `protobuf:"bytes,2,rep,name=sums,proto3" json:"sums,omitempty"`
-	BeganWallMs   int64                  `protobuf:"varint,3,opt,name=began_wall_ms,json=beganWallMs,proto3" json:"began_wall_ms,omitempty"` // of its first attempt; 0: there was none, or the board no longer knows
-	EndedWallMs   int64                  `protobuf:"varint,4,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"` // when its last item ended; 0: some still wait or run
-	Removed       uint64                 `protobuf:"varint,5,opt,name=removed,proto3" json:"removed,omitempty"`                              // retention and purges have removed at least so many items, which counts and sums leave out
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Counts         *pb.NamespaceCounts    `protobuf:"bytes,1,opt,name=counts,proto3" json:"counts,omitempty"` // with the pattern of the run, such as claims/monday/**
+	Sums           []*pb.Count            `protobuf:"bytes,2,rep,name=sums,proto3" json:"sums,omitempty"`
+	BeganWallMs    int64                  `protobuf:"varint,3,opt,name=began_wall_ms,json=beganWallMs,proto3" json:"began_wall_ms,omitempty"`        // of its first attempt; 0: there was none, or the board no longer knows
+	EndedWallMs    int64                  `protobuf:"varint,4,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"`        // when its last item ended; 0: some still wait or run
+	Removed        uint64                 `protobuf:"varint,5,opt,name=removed,proto3" json:"removed,omitempty"`                                     // retention and purges have removed at least so many items, which counts and sums leave out
+	PerhapsRemoved uint64                 `protobuf:"varint,6,opt,name=perhaps_removed,json=perhapsRemoved,proto3" json:"perhaps_removed,omitempty"` // and up to so many more
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RunRow) Reset() {
@@ -980,6 +989,13 @@ func (x *RunRow) GetEndedWallMs() int64 {
 func (x *RunRow) GetRemoved() uint64 {
 	if x != nil {
 		return x.Removed
+	}
+	return 0
+}
+
+func (x *RunRow) GetPerhapsRemoved() uint64 {
+	if x != nil {
+		return x.PerhapsRemoved
 	}
 	return 0
 }
@@ -1281,21 +1297,23 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\x0elast_error_key\x18\t \x01(\tR\flastErrorKey\x12\x1d\n" +
 	"\n" +
 	"last_error\x18\n" +
-	" \x01(\tR\tlastError\"Q\n" +
+	" \x01(\tR\tlastError\"e\n" +
 	"\tRunsQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"J\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x12\n" +
+	"\x04flat\x18\x04 \x01(\bR\x04flat\"J\n" +
 	"\n" +
 	"RunsAnswer\x12(\n" +
 	"\x04runs\x18\x01 \x03(\v2\x14.raftboard.v1.RunRowR\x04runs\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xd6\x01\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xff\x01\n" +
 	"\x06RunRow\x12;\n" +
 	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12-\n" +
 	"\x04sums\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12\"\n" +
 	"\rbegan_wall_ms\x18\x03 \x01(\x03R\vbeganWallMs\x12\"\n" +
 	"\rended_wall_ms\x18\x04 \x01(\x03R\vendedWallMs\x12\x18\n" +
-	"\aremoved\x18\x05 \x01(\x04R\aremoved\"\xbf\x01\n" +
+	"\aremoved\x18\x05 \x01(\x04R\aremoved\x12'\n" +
+	"\x0fperhaps_removed\x18\x06 \x01(\x04R\x0eperhapsRemoved\"\xbf\x01\n" +
 	"\n" +
 	"StepsQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +

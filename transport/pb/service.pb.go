@@ -453,6 +453,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Attachments
 	//	*ReadRequest_Steps
 	//	*ReadRequest_Waits
+	//	*ReadRequest_Tree
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1055,6 +1056,15 @@ func (x *ReadRequest) GetWaits() *WaitsQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetTree() *TreeQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Tree); ok {
+			return x.Tree
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1283,6 +1293,10 @@ type ReadRequest_Waits struct {
 	Waits *WaitsQuery `protobuf:"bytes,170,opt,name=waits,proto3,oneof"`
 }
 
+type ReadRequest_Tree struct {
+	Tree *TreeQuery `protobuf:"bytes,171,opt,name=tree,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1394,6 +1408,8 @@ func (*ReadRequest_Attachments) isReadRequest_Query() {}
 func (*ReadRequest_Steps) isReadRequest_Query() {}
 
 func (*ReadRequest_Waits) isReadRequest_Query() {}
+
+func (*ReadRequest_Tree) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5120,6 +5136,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Attachments
 	//	*ReadResponse_Steps
 	//	*ReadResponse_Waits
+	//	*ReadResponse_Tree
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5729,6 +5746,15 @@ func (x *ReadResponse) GetWaits() *WaitsAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetTree() *TreeAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Tree); ok {
+			return x.Tree
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -5957,6 +5983,10 @@ type ReadResponse_Waits struct {
 	Waits *WaitsAnswer `protobuf:"bytes,170,opt,name=waits,proto3,oneof"`
 }
 
+type ReadResponse_Tree struct {
+	Tree *TreeAnswer `protobuf:"bytes,171,opt,name=tree,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -6068,6 +6098,8 @@ func (*ReadResponse_Attachments) isReadResponse_Answer() {}
 func (*ReadResponse_Steps) isReadResponse_Answer() {}
 
 func (*ReadResponse_Waits) isReadResponse_Answer() {}
+
+func (*ReadResponse_Tree) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13892,7 +13924,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x17transport/pb/tree.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -13904,7 +13936,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
-	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xbd\x19\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xed\x19\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -13975,7 +14007,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06review\x18\x86\x01 \x01(\v2\x19.raftboard.v1.ReviewQueryH\x00R\x06review\x12C\n" +
 	"\vattachments\x18\x87\x01 \x01(\v2\x1e.raftboard.v1.AttachmentsQueryH\x00R\vattachments\x121\n" +
 	"\x05steps\x18\x88\x01 \x01(\v2\x18.raftboard.v1.StepsQueryH\x00R\x05steps\x121\n" +
-	"\x05waits\x18\xaa\x01 \x01(\v2\x18.raftboard.v1.WaitsQueryH\x00R\x05waitsB\a\n" +
+	"\x05waits\x18\xaa\x01 \x01(\v2\x18.raftboard.v1.WaitsQueryH\x00R\x05waits\x12.\n" +
+	"\x04tree\x18\xab\x01 \x01(\v2\x17.raftboard.v1.TreeQueryH\x00R\x04treeB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
@@ -14270,7 +14303,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xb8\x1a\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xe9\x1a\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -14341,7 +14374,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06review\x18\x86\x01 \x01(\v2\x1a.raftboard.v1.ReviewAnswerH\x00R\x06review\x12D\n" +
 	"\vattachments\x18\x87\x01 \x01(\v2\x1f.raftboard.v1.AttachmentsAnswerH\x00R\vattachments\x122\n" +
 	"\x05steps\x18\x88\x01 \x01(\v2\x19.raftboard.v1.StepsAnswerH\x00R\x05steps\x122\n" +
-	"\x05waits\x18\xaa\x01 \x01(\v2\x19.raftboard.v1.WaitsAnswerH\x00R\x05waitsB\b\n" +
+	"\x05waits\x18\xaa\x01 \x01(\v2\x19.raftboard.v1.WaitsAnswerH\x00R\x05waits\x12/\n" +
+	"\x04tree\x18\xab\x01 \x01(\v2\x18.raftboard.v1.TreeAnswerH\x00R\x04treeB\b\n" +
 	"\x06answer\"\xa0\x02\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -15296,69 +15330,71 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*AttachmentsQuery)(nil),     // 182: raftboard.v1.AttachmentsQuery
 	(*StepsQuery)(nil),           // 183: raftboard.v1.StepsQuery
 	(*WaitsQuery)(nil),           // 184: raftboard.v1.WaitsQuery
-	(pb.LeaseState)(0),           // 185: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 186: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 187: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 188: raftboard.board.v1.NamespaceCounts
-	(*pb.Spending)(nil),          // 189: raftboard.board.v1.Spending
-	(*pb.Ended)(nil),             // 190: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 191: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 192: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 193: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 194: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 195: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 196: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 197: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 198: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 199: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 200: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 201: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 202: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 203: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 204: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 205: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 206: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 207: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 208: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 209: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 210: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 211: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 212: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 213: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 214: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 215: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 216: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 217: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 218: raftboard.v1.StepsAnswer
-	(*WaitsAnswer)(nil),          // 219: raftboard.v1.WaitsAnswer
-	(*pb.Entry)(nil),             // 220: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 221: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 222: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 223: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 224: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 225: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 226: raftboard.board.v1.Count
-	(*pb.Wording)(nil),           // 227: raftboard.board.v1.Wording
-	(*pb.Attachment)(nil),        // 228: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 229: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 230: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 231: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 232: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 233: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 234: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),             // 235: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 236: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 237: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 238: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 239: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 240: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 241: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 242: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 243: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 244: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 245: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 246: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 247: raftboard.board.v1.Actor
+	(*TreeQuery)(nil),            // 185: raftboard.v1.TreeQuery
+	(pb.LeaseState)(0),           // 186: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 187: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 188: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 189: raftboard.board.v1.NamespaceCounts
+	(*pb.Spending)(nil),          // 190: raftboard.board.v1.Spending
+	(*pb.Ended)(nil),             // 191: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 192: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 193: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 194: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 195: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 196: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 197: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 198: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 199: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 200: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 201: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 202: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 203: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 204: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 205: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 206: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 207: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 208: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 209: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 210: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 211: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 212: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 213: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 214: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 215: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 216: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 217: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 218: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 219: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 220: raftboard.v1.WaitsAnswer
+	(*TreeAnswer)(nil),           // 221: raftboard.v1.TreeAnswer
+	(*pb.Entry)(nil),             // 222: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 223: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 224: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 225: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 226: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 227: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 228: raftboard.board.v1.Count
+	(*pb.Wording)(nil),           // 229: raftboard.board.v1.Wording
+	(*pb.Attachment)(nil),        // 230: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 231: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 232: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 233: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 234: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 235: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 236: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),             // 237: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 238: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 239: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 240: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 241: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 242: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 243: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 244: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 245: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 246: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 247: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 248: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 249: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	160, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -15421,289 +15457,291 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	182, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
 	183, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
 	184, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
-	185, // 60: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	186, // 61: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	14,  // 62: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
-	17,  // 63: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	187, // 64: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	188, // 65: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	189, // 66: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
-	190, // 67: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	28,  // 68: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	68,  // 69: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	29,  // 70: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	29,  // 71: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	29,  // 72: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	29,  // 73: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	191, // 74: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	31,  // 75: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	33,  // 76: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	34,  // 77: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	192, // 78: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	188, // 79: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	37,  // 80: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	193, // 81: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
-	36,  // 82: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
-	29,  // 83: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	194, // 84: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	39,  // 85: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	41,  // 86: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	195, // 87: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	196, // 88: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	161, // 89: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 90: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	190, // 91: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	62,  // 92: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	63,  // 93: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	65,  // 94: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	66,  // 95: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	67,  // 96: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	76,  // 97: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	77,  // 98: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	78,  // 99: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	84,  // 100: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	99,  // 101: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	86,  // 102: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	88,  // 103: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	87,  // 104: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	95,  // 105: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	96,  // 106: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	83,  // 107: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	69,  // 108: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	73,  // 109: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 110: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	90,  // 111: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	93,  // 112: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	91,  // 113: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	92,  // 114: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	94,  // 115: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	59,  // 116: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	197, // 117: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	198, // 118: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	199, // 119: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	200, // 120: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	201, // 121: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	202, // 122: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	203, // 123: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	204, // 124: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	205, // 125: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	206, // 126: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	43,  // 127: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	207, // 128: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 129: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 130: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 131: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 132: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 133: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	38,  // 134: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	40,  // 135: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	208, // 136: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	209, // 137: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	210, // 138: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	211, // 139: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	212, // 140: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	213, // 141: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	214, // 142: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	215, // 143: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	216, // 144: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	217, // 145: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	218, // 146: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	219, // 147: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
-	220, // 148: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	221, // 149: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	222, // 150: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	191, // 151: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	223, // 152: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	220, // 153: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	191, // 154: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	64,  // 155: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	220, // 156: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	221, // 157: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	191, // 158: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	68,  // 159: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	221, // 160: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	192, // 161: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	224, // 162: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	225, // 163: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	188, // 164: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	221, // 165: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 166: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	226, // 167: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	72,  // 168: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	71,  // 169: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	70,  // 170: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
-	227, // 171: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
-	75,  // 172: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	74,  // 173: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	75,  // 174: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
-	191, // 175: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	191, // 176: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	192, // 177: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	225, // 178: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	228, // 179: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	228, // 180: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	229, // 181: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	226, // 182: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	227, // 183: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
-	230, // 184: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	231, // 185: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	188, // 186: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	232, // 187: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	79,  // 188: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	233, // 189: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	188, // 190: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	230, // 191: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	234, // 192: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	81,  // 193: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	80,  // 194: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	227, // 195: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	222, // 196: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	235, // 197: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 198: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	220, // 199: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	220, // 200: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	191, // 201: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	191, // 202: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	82,  // 203: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	85,  // 204: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	236, // 205: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	191, // 206: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	220, // 207: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	191, // 208: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	89,  // 209: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	98,  // 210: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	220, // 211: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	237, // 212: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	238, // 213: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	239, // 214: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	240, // 215: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	90,  // 216: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	241, // 217: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	98,  // 218: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	97,  // 219: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	224, // 220: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	226, // 221: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	225, // 222: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	227, // 223: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	242, // 224: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	243, // 225: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	221, // 226: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 227: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 228: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	101, // 229: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	100, // 230: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 231: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	61,  // 232: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	103, // 233: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	102, // 234: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	142, // 235: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 236: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	186, // 237: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	108, // 238: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	220, // 239: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	109, // 240: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	110, // 241: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	112, // 242: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	161, // 243: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	191, // 244: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	142, // 245: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	104, // 246: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	105, // 247: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	111, // 248: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	230, // 249: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	220, // 250: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	191, // 251: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	115, // 252: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	116, // 253: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	117, // 254: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	244, // 255: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	236, // 256: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	122, // 257: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 258: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	85,  // 259: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	120, // 260: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	121, // 261: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 262: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	124, // 263: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	123, // 264: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	245, // 265: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	122, // 266: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 267: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	120, // 268: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	121, // 269: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 270: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	246, // 271: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	247, // 272: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	246, // 273: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	143, // 274: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	246, // 275: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 276: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	246, // 277: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	143, // 278: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	246, // 279: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	246, // 280: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	143, // 281: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	246, // 282: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	160, // 283: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	150, // 284: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	161, // 285: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 286: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	151, // 287: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	161, // 288: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	122, // 289: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	100, // 290: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 291: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 292: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	104, // 293: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	106, // 294: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	113, // 295: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	118, // 296: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	125, // 297: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	127, // 298: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	129, // 299: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	131, // 300: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	133, // 301: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	135, // 302: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	137, // 303: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	139, // 304: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	141, // 305: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	144, // 306: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	146, // 307: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	148, // 308: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	150, // 309: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	152, // 310: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	154, // 311: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	158, // 312: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	156, // 313: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	102, // 314: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 315: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	61,  // 316: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	105, // 317: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	107, // 318: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	114, // 319: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	119, // 320: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	126, // 321: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	128, // 322: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	130, // 323: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	132, // 324: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	134, // 325: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	136, // 326: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	138, // 327: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	140, // 328: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	142, // 329: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	145, // 330: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	147, // 331: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	149, // 332: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	151, // 333: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	153, // 334: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	155, // 335: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	159, // 336: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	157, // 337: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	314, // [314:338] is the sub-list for method output_type
-	290, // [290:314] is the sub-list for method input_type
-	290, // [290:290] is the sub-list for extension type_name
-	290, // [290:290] is the sub-list for extension extendee
-	0,   // [0:290] is the sub-list for field type_name
+	185, // 60: raftboard.v1.ReadRequest.tree:type_name -> raftboard.v1.TreeQuery
+	186, // 61: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	187, // 62: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	14,  // 63: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
+	17,  // 64: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	188, // 65: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	189, // 66: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	190, // 67: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
+	191, // 68: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	28,  // 69: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	68,  // 70: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	29,  // 71: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	29,  // 72: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	29,  // 73: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	29,  // 74: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	192, // 75: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	31,  // 76: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	33,  // 77: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	34,  // 78: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	193, // 79: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	189, // 80: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	37,  // 81: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	194, // 82: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	36,  // 83: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
+	29,  // 84: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	195, // 85: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	39,  // 86: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	41,  // 87: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	196, // 88: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	197, // 89: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	161, // 90: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 91: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	191, // 92: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	62,  // 93: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	63,  // 94: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	65,  // 95: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	66,  // 96: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	67,  // 97: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	76,  // 98: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	77,  // 99: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	78,  // 100: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	84,  // 101: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	99,  // 102: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	86,  // 103: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	88,  // 104: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	87,  // 105: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	95,  // 106: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	96,  // 107: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	83,  // 108: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	69,  // 109: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	73,  // 110: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 111: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	90,  // 112: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	93,  // 113: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	91,  // 114: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	92,  // 115: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	94,  // 116: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	59,  // 117: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	198, // 118: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	199, // 119: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	200, // 120: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	201, // 121: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	202, // 122: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	203, // 123: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	204, // 124: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	205, // 125: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	206, // 126: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	207, // 127: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	43,  // 128: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	208, // 129: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 130: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 131: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 132: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 133: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 134: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	38,  // 135: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	40,  // 136: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	209, // 137: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	210, // 138: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	211, // 139: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	212, // 140: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	213, // 141: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	214, // 142: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	215, // 143: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	216, // 144: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	217, // 145: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	218, // 146: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	219, // 147: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	220, // 148: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	221, // 149: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
+	222, // 150: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	223, // 151: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	224, // 152: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	192, // 153: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	225, // 154: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	222, // 155: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	192, // 156: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	64,  // 157: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	222, // 158: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	223, // 159: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	192, // 160: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	68,  // 161: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	223, // 162: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	193, // 163: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	226, // 164: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	227, // 165: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	189, // 166: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	223, // 167: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 168: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	228, // 169: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	72,  // 170: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	71,  // 171: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	70,  // 172: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
+	229, // 173: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
+	75,  // 174: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	74,  // 175: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	75,  // 176: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
+	192, // 177: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	192, // 178: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	193, // 179: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	227, // 180: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	230, // 181: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	230, // 182: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	231, // 183: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	228, // 184: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	229, // 185: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
+	232, // 186: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	233, // 187: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	189, // 188: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	234, // 189: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	79,  // 190: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	235, // 191: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	189, // 192: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	232, // 193: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	236, // 194: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	81,  // 195: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	80,  // 196: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	229, // 197: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	224, // 198: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	237, // 199: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 200: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	222, // 201: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	222, // 202: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	192, // 203: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	192, // 204: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	82,  // 205: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	85,  // 206: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	238, // 207: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	192, // 208: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	222, // 209: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	192, // 210: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	89,  // 211: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	98,  // 212: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	222, // 213: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	239, // 214: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	240, // 215: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	241, // 216: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	242, // 217: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	90,  // 218: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	243, // 219: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	98,  // 220: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	97,  // 221: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	226, // 222: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	228, // 223: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	227, // 224: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	229, // 225: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	244, // 226: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	245, // 227: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	223, // 228: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 229: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 230: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	101, // 231: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	100, // 232: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 233: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	61,  // 234: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	103, // 235: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	102, // 236: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	142, // 237: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 238: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	187, // 239: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	108, // 240: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	222, // 241: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	109, // 242: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	110, // 243: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	112, // 244: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	161, // 245: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	192, // 246: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	142, // 247: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	104, // 248: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	105, // 249: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	111, // 250: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	232, // 251: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	222, // 252: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	192, // 253: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	115, // 254: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	116, // 255: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	117, // 256: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	246, // 257: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	238, // 258: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	122, // 259: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 260: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	85,  // 261: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	120, // 262: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	121, // 263: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 264: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	124, // 265: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	123, // 266: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	247, // 267: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	122, // 268: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 269: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	120, // 270: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	121, // 271: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 272: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	248, // 273: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	249, // 274: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	248, // 275: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	143, // 276: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	248, // 277: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 278: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	248, // 279: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	143, // 280: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	248, // 281: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	248, // 282: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	143, // 283: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	248, // 284: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	160, // 285: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	150, // 286: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	161, // 287: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 288: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	151, // 289: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	161, // 290: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	122, // 291: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	100, // 292: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 293: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 294: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	104, // 295: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	106, // 296: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	113, // 297: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	118, // 298: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	125, // 299: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	127, // 300: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	129, // 301: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	131, // 302: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	133, // 303: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	135, // 304: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	137, // 305: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	139, // 306: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	141, // 307: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	144, // 308: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	146, // 309: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	148, // 310: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	150, // 311: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	152, // 312: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	154, // 313: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	158, // 314: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	156, // 315: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	102, // 316: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 317: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	61,  // 318: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	105, // 319: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	107, // 320: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	114, // 321: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	119, // 322: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	126, // 323: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	128, // 324: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	130, // 325: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	132, // 326: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	134, // 327: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	136, // 328: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	138, // 329: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	140, // 330: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	142, // 331: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	145, // 332: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	147, // 333: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	149, // 334: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	151, // 335: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	153, // 336: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	155, // 337: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	159, // 338: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	157, // 339: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	316, // [316:340] is the sub-list for method output_type
+	292, // [292:316] is the sub-list for method input_type
+	292, // [292:292] is the sub-list for extension type_name
+	292, // [292:292] is the sub-list for extension extendee
+	0,   // [0:292] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -15716,6 +15754,7 @@ func file_transport_pb_service_proto_init() {
 	file_transport_pb_team_proto_init()
 	file_transport_pb_blackboard_proto_init()
 	file_transport_pb_attempts_proto_init()
+	file_transport_pb_tree_proto_init()
 	file_transport_pb_waits_proto_init()
 	file_transport_pb_landing_proto_init()
 	file_transport_pb_attachments_proto_init()
@@ -15776,6 +15815,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Attachments)(nil),
 		(*ReadRequest_Steps)(nil),
 		(*ReadRequest_Waits)(nil),
+		(*ReadRequest_Tree)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[58].OneofWrappers = []any{
@@ -15835,6 +15875,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Attachments)(nil),
 		(*ReadResponse_Steps)(nil),
 		(*ReadResponse_Waits)(nil),
+		(*ReadResponse_Tree)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[76].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[97].OneofWrappers = []any{

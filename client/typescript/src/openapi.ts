@@ -1485,6 +1485,7 @@ export type Run = {
   sums: Record<string, number>;
   began_at?: string;
   ended_at?: string;
+  perhaps_removed?: number;
   removed?: number;
 };
 
@@ -1666,6 +1667,24 @@ export type TracedRecord = {
   source?: string;
   summary?: string;
   value?: unknown;
+};
+
+export type TreeItem = {
+  key: string;
+  depth: number;
+  status: string;
+  own: Record<string, number>;
+  counts: Counts;
+  sums: Record<string, number>;
+  children: number;
+  forgotten?: boolean;
+  incomplete?: boolean;
+  next?: string;
+  removed?: string;
+  shared?: boolean;
+  sleeping?: boolean;
+  standing?: string;
+  wait?: string;
 };
 
 export type Trigger = {
@@ -2864,6 +2883,22 @@ export interface Answers {
     rev: number;
     threads: Thread[];
     next?: number;
+  };
+  /** GET /v1/boards/{board}/tree */
+  getTree: {
+    rev: number;
+    items: TreeItem[];
+    limited?: boolean;
+    next?: string;
+    top?: string;
+    top_removed?: boolean;
+  };
+  /** GET /v1/boards/{board}/trees */
+  listTrees: {
+    rev: number;
+    items: TreeItem[];
+    limited?: boolean;
+    next?: string;
   };
   /** GET /v1/boards/{board}/triggers */
   listTriggers: {

@@ -124,6 +124,7 @@ func Runs(rev uint64, a *wirepb.RunsAnswer) Object {
 		row.AddSet("began_at", Time(run.BeganWallMs))
 		row.AddSet("ended_at", Time(run.EndedWallMs))
 		row.AddSet("removed", run.Removed)
+		row.AddSet("perhaps_removed", run.PerhapsRemoved)
 		return row
 	}))
 	o.AddSet("next", a.GetNext())

@@ -21,11 +21,7 @@ type Attempt struct {
 
 // AttemptsOf lists the attempts at an item, the newest first.
 func AttemptsOf(b *state.Board, l *boardpb.Lease) (all []Attempt) {
-	// ItemCounts takes a pattern. As a pattern, the item's key matches only that item.
-	var item *boardpb.ItemCounts
-	if pattern, why := state.ParsePattern(l.GetKey()); why == "" {
-		b.ItemCounts(pattern, func(v *boardpb.ItemCounts) { item = v })
-	}
+	item := b.CountsOfItem(l.GetKey())
 	for _, p := range attempts.Listed(l) {
 		a := Attempt{Grant: p, Log: b.AttemptLog(l.Key, p.Generation)}
 		if a.Log == nil {
@@ -67,21 +63,38 @@ func SumsOf(b *state.Board, pattern string) []*boardpb.Count {
 type sums map[string][2]float64
 
 func (s sums) add(item *boardpb.ItemCounts, counted ...*boardpb.AttemptCounts) sums {
+	s.addNaming(s, item, counted...)
+	return s
+}
+
+// addNaming is add for sums that will be joined. They share one set of names, so that none omits a count that another has summed.
+func (s sums) addNaming(names sums, item *boardpb.ItemCounts, counted ...*boardpb.AttemptCounts) {
 	for _, a := range counted {
 		for i, n := range a.Values {
 			name := item.Names[i]
-			if _, known := s[name]; !known && len(s) >= maxSumNames {
+			if _, known := names[name]; !known && len(names) >= maxSumNames {
 				name, n = omittedCounts, 1
+			} else if !known {
+				names[name] = [2]float64{}
 			}
-			was := s[name]
-			oldSum, oldError := was[0], was[1]
-			sum := oldSum + n
-			// This is Neumaier's compensated summation: lost is what the addition has lost by rounding.
-			lost := max(oldSum, n) - sum + min(oldSum, n)
-			s[name] = [2]float64{sum, oldError + lost}
+			s.addValue(name, n)
 		}
 	}
-	return s
+}
+
+func (s sums) addValue(name string, n float64) {
+	was := s[name]
+	oldSum, oldError := was[0], was[1]
+	sum := oldSum + n
+	// This is Neumaier's compensated summation: lost is what the addition has lost by rounding.
+	lost := max(oldSum, n) - sum + min(oldSum, n)
+	s[name] = [2]float64{sum, oldError + lost}
+}
+
+func (s sums) absorb(other sums) {
+	for name, sum := range other {
+		s.addValue(name, sum[0]+sum[1])
+	}
 }
 
 // list returns the sums by name. It rounds them to 15 significant digits, so that 0.1 and 0.2 make 0.3.

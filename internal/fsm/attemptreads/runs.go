@@ -11,42 +11,67 @@ import (
 
 const runsDefault, runsMax = 50, 1000
 
-// Run is the items whose keys begin with the same two segments and have at least one more, such as claims/monday/**.
+// Run is the items whose keys begin with the same two segments and have at least one more, such as claims/monday/**. A flat run is
+// the items whose shorter keys differ only in the last segment, such as claims/*.
 type Run struct {
 	Counts *boardpb.NamespaceCounts // its pattern matches exactly these items
 	Sums   []*boardpb.Count
 
 	BeganWallMs, EndedWallMs int64  // 0: not yet, or not known
-	Removed                  uint64 // a lower bound for how many of its items the board has removed
+	Removed, PerhapsRemoved  uint64 // the board has removed at least so many of its items, and up to so many more
 }
 
-// RunsOf returns a page of runs in the order of their keys. It looks at each key that the page spans.
-func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, next string, r *boardpb.Result) {
-	items, r := board.ItemPattern(b, cmp.Or(pattern, "**"))
-	if r != nil && pattern != "" { // only a pattern that the caller gave can be refused
+// RunsOf returns a page of runs in the order of their keys. If the flat ones are asked for, they come first. It looks at each key
+// that the page spans.
+func RunsOf(b *state.Board, pattern, after string, limit uint32, withFlat bool) (runs []Run, next string, r *boardpb.Result) {
+	items, r := itemsOrAll(b, pattern)
+	if r != nil {
 		return nil, "", r
 	}
-	rest := "**" // the pattern's part behind the first two segments, which applies within each run
-	if segments := strings.SplitN(pattern, "/", 3); len(segments) == 3 {
-		rest = segments[2]
-	}
-	for name := runAfter(b, items, after); name != ""; name = runAfter(b, items, after) {
+	for name := runAfter(b, items, after, withFlat); name != ""; name = runAfter(b, items, after, withFlat) {
 		if len(runs) == cmp.Or(int(min(limit, runsMax)), runsDefault) {
 			return runs, after, nil
 		}
-		run, why := state.ParsePattern(name + "/" + rest)
+		run, why := state.ParsePattern(partOfRun(name, pattern))
 		if why != "" {
-			return nil, "", &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "pattern",
-				Message: "pattern: for the run " + name + " it takes " + why + "; give a shorter one"}
+			return nil, "", badField("pattern", "for the run "+name+" it takes "+why+"; give a shorter one")
 		}
 		counts := b.CountStatuses(run.Prefix(), run.Match)
 		counts.Pattern = run.String()
 		removedAtLeast, removedAtMost, _ := b.Removed(run)
 		began, ended := timesOf(b, run, removedAtMost == 0)
-		runs = append(runs, Run{counts, SumsOf(b, counts.Pattern), began, ended, removedAtLeast})
+		runs = append(runs, Run{counts, SumsOf(b, counts.Pattern), began, ended, removedAtLeast, removedAtMost - removedAtLeast})
 		after = name
 	}
 	return runs, "", nil
+}
+
+// itemsOrAll parses a pattern of items. "" means all, and is accepted even on a board that has no queue.
+func itemsOrAll(b *state.Board, pattern string) (state.Pattern, *boardpb.Result) {
+	items, r := board.ItemPattern(b, cmp.Or(pattern, "**"))
+	if pattern == "" {
+		return items, nil
+	}
+	return items, r
+}
+
+func badField(field, why string) *boardpb.Result {
+	return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: field + ": " + why}
+}
+
+// partOfRun returns the pattern for those items of a run that the caller's pattern matches.
+func partOfRun(name, pattern string) string {
+	segments := strings.SplitN(pattern, "/", 3)
+	if folder, isFlat := strings.CutSuffix(name, "*"); isFlat {
+		if last := strings.Count(folder, "/"); last < len(segments) && segments[last] != "**" {
+			return folder + cmp.Or(segments[last], "*")
+		}
+		return name
+	}
+	if len(segments) == 3 {
+		return name + "/" + segments[2]
+	}
+	return name + "/**"
 }
 
 // timesOf returns when a run began and ended, or 0. It asks both the items and the board's history of the last day,
@@ -76,9 +101,33 @@ func timesOf(b *state.Board, run state.Pattern, hasAllItems bool) (began, ended 
 	return began, ended
 }
 
-// runAfter returns the name (the first two segments) of the run that follows the run called name. The name "" asks for the first run,
-// and the result "" means that none follows.
-func runAfter(b *state.Board, items state.Pattern, name string) string {
+// runAfter returns the name of the run that follows the run called name. The name of a run is its first two segments, and that of a
+// flat one is its pattern. The name "" asks for the first run, and the result "" means that none follows.
+func runAfter(b *state.Board, items state.Pattern, name string, withFlat bool) string {
+	if isAmongFlat := name == "" || strings.HasSuffix(name, "*"); withFlat && isAmongFlat {
+		return cmp.Or(flatRunAfter(b, items, name), nestedRunAfter(b, items, ""))
+	}
+	return nestedRunAfter(b, items, name)
+}
+
+func flatRunAfter(b *state.Board, items state.Pattern, name string) string {
+	firstWith := func(slashes int, from string) string {
+		return b.FirstItem(items.Prefix(), from, func(key string) bool { return strings.Count(key, "/") == slashes && items.Match(key) })
+	}
+	if name == "" && firstWith(0, "") != "" {
+		return "*"
+	}
+	from := ""
+	if folder := strings.TrimSuffix(name, "*"); folder != "" {
+		from = folder + "\xff"
+	}
+	if first, _, found := strings.Cut(firstWith(1, from), "/"); found {
+		return first + "/*"
+	}
+	return ""
+}
+
+func nestedRunAfter(b *state.Board, items state.Pattern, name string) string {
 	if name != "" {
 		name += "/\xff"
 	}

@@ -18,6 +18,10 @@ func attemptRoutes() group {
 			handler: handle(reportBatch), answer: "...BatchOutcomes logs_off:bool"},
 		{method: "GET", path: onBoard + "/runs", id: "listRuns", summary: "Count the items of each run of nested keys, such as claims/monday/**",
 			handler: handle(listRuns), answer: "rev:int runs:[Run] next?"},
+		{method: "GET", path: onBoard + "/tree", id: "getTree", summary: "Add up a job with its children and theirs, and list some of them",
+			handler: handle(getTree), answer: "rev:int items:[TreeItem] next? top? top_removed?:bool limited?:bool"},
+		{method: "GET", path: onBoard + "/trees", id: "listTrees", summary: "List the jobs that have children and no parent, each with the totals of its tree",
+			handler: handle(listTrees), answer: "rev:int items:[TreeItem] next? limited?:bool"},
 	}, shapes: shapes{
 		"Attempt": `key generation:int attempt?:int worker process?:Process began_wall_ms?:int ran_ms:int ended_by? reason? quiet_ms?:int
 			last_line? progress? progress_wall_ms?:int counts?:{number} printed_bytes?:int stdout_is_result?:bool log_gone?:bool failed_files?:int
@@ -28,7 +32,9 @@ func attemptRoutes() group {
 			retry_for_ms?:int rests_ms?:int draining?:bool last_error_key? last_error?`,
 		"RetryWait": `pattern items:int rides_out:bool ends_in_ms:int pausing?:int next_in_ms?:int need_second_slot?:int failure?
 			last_error_key last_error message hint`,
-		"Run": "counts:Counts sums:{number} began_at?:time ended_at?:time removed?:int",
+		"Run": "counts:Counts sums:{number} began_at?:time ended_at?:time removed?:int perhaps_removed?:int",
+		"TreeItem": `key depth:int status standing? incomplete?:bool wait? sleeping?:bool forgotten?:bool shared?:bool own:{number}
+			counts:Counts sums:{number} children:int next? removed?`,
 	}}
 }
 
@@ -50,8 +56,10 @@ func listRuns(q *request, in *struct {
 	Pattern string `query:"pattern" doc:"The default is every item."`
 	Limit   uint32 `query:"limit" doc:"The default is 50, and the most is 1,000."`
 	After   string `query:"after" doc:"The value of next on the previous page."`
+	Flat    bool   `query:"flat" doc:"First list the items whose keys are not nested too, in groups such as claims/*."`
 	reading
 }) (jsonform.Object, error) {
-	found, read, err := q.board.Runs(q.ctx, &wirepb.RunsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After}, q.readOptions(in.reading))
+	query := &wirepb.RunsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After, Flat: in.Flat}
+	found, read, err := q.board.Runs(q.ctx, query, q.readOptions(in.reading))
 	return jsonform.Runs(read.Rev, found), err
 }

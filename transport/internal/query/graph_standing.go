@@ -24,6 +24,7 @@ func standingOfNode(b *state.Board, n *insight.Node) string {
 	return ""
 }
 
-func isIncompleteNode(n *insight.Node) bool {
-	return n.Status == boardpb.ItemStatus_ITEM_STATUS_DONE && marktext.IsIncomplete(n.Item(), n.Item().Lineage.GetGaps())
+// hasIncompleteResult tells whether an item, which may be nil, is done and was made without some of its input.
+func hasIncompleteResult(l *boardpb.Lease) bool {
+	return l.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE && marktext.IsIncomplete(l, l.Lineage.GetGaps())
 }

@@ -33,7 +33,7 @@ func readGraph(b *state.Board, actor *boardpb.Actor, q *wirepb.GraphQuery, answe
 	out := &wirepb.GraphAnswer{}
 	for _, n := range found.Nodes {
 		out.Nodes = append(out.Nodes, &wirepb.GraphNode{Key: n.Key, Level: int32(n.Level), Status: n.Status, Counts: n.Counts,
-			MorePrerequisites: n.MorePrerequisites, MoreDependents: n.MoreDependents, Standing: standingOfNode(b, n), Incomplete: isIncompleteNode(n)})
+			MorePrerequisites: n.MorePrerequisites, MoreDependents: n.MoreDependents, Standing: standingOfNode(b, n), Incomplete: hasIncompleteResult(n.Item())})
 	}
 	for _, e := range found.Edges {
 		out.Edges = append(out.Edges, &wirepb.GraphEdge{From: e.From, To: e.To, After: e.After})

@@ -81,6 +81,8 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(cmp.Or(q.Failures.Pattern, "**"))
 	case *wirepb.ReadRequest_Runs:
 		return keys(cmp.Or(q.Runs.GetPattern(), "**"))
+	case *wirepb.ReadRequest_Tree:
+		return keys(cmp.Or(q.Tree.GetKey(), q.Tree.GetPattern(), "**"))
 	case *wirepb.ReadRequest_Workers:
 		return keys(cmp.Or(q.Workers.Pattern, "**"))
 	case *wirepb.ReadRequest_Activity:

@@ -25,7 +25,7 @@ func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, 
 		return view
 	}
 	switch request.Query.(type) {
-	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Why, *wirepb.ReadRequest_Graph,
+	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Why, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Tree,
 		*wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Stats, *wirepb.ReadRequest_Describe, *wirepb.ReadRequest_Triggers:
 		view = awaitSettled(ctx, n, view, request.Board, settleWait)
 	}
