@@ -13,6 +13,7 @@ import { outdatedTests } from "./outdated.ts";
 import { parentTests } from "./parents.ts";
 import { steeringTests } from "./steering.ts";
 import { teamTests } from "./team.ts";
+import { treeTests } from "./trees.ts";
 import { audit, button, confirm, follow, go, open, see, tabTo } from "./user.ts";
 import { waitTests } from "./waits.ts";
 
@@ -149,6 +150,7 @@ test("a bulk action covers all pages of the filter, and only the count that was 
 
 waitTests(); // They need an empty "Needs you", and later tests leave a full board, of which the whole cluster warns.
 parentTests();
+treeTests();
 outdatedTests();
 blackboardTests();
 steeringTests();

@@ -36,11 +36,14 @@ declare global {
   // Queues and their items.
 
   type Status = "ready" | "held" | "delayed" | "blocked" | "parked" | "cancelled" | "done";
+  type Tally = Partial<Pick<http.Counts, Status>>;
   /** The counts of a queue. The answers that the dashboard reads always name the pattern. */
-  type Queue = Partial<Pick<http.Counts, Status>> & Required<Pick<http.Counts, "pattern">>;
+  type Queue = Tally & Required<Pick<http.Counts, "pattern">>;
   type Counts = Omit<Answer<"getCounts">, "queues"> & { queues: Queue[] };
   type Rule = Omit<http.Rule, "counts"> & { counts?: Queue };
   type Run = Omit<http.Run, "counts"> & { counts: Queue };
+  type TreeItem = http.TreeItem;
+  type Tree = Answer<"getTree">;
   type Rate = http.Rate;
   type QueueBudget = http.QueueBudget;
   type Forecast = http.Forecast;

@@ -57,19 +57,19 @@ export function useQueues() {
   return useLive((get) => loadQueues(get, session), [session.scope], { everyMs: 2000 });
 }
 
-/** @param {Queue} counts */
+/** @param {Tally} counts */
 export const itemCount = (counts) => STATUSES.reduce((sum, status) => sum + (counts[status] ?? 0), 0);
 
-/** @param {Queue} counts */
+/** @param {Tally} counts */
 export const doneText = (counts) => `${number(counts.done ?? 0)} of ${number(itemCount(counts))} done`;
 
-/** @param {Queue} counts */
+/** @param {Tally} counts */
 export const progress = (counts) => html`<span class="stack">
   ${STATUSES.toReversed().map((s) => Boolean(counts[s]) && html`<i class=${toneOf(s)} title="${counts[s]} ${s}" style=${{ flexGrow: counts[s] }} />`)}
 </span>`;
 
 /** @type {Status[]} */
-const NOTABLE = ["ready", "held", "delayed", "blocked", "parked", "cancelled"];
+export const NOTABLE = ["ready", "held", "delayed", "blocked", "parked", "cancelled"];
 
 /** @param {QueueRow} row */
 export const counted = ({ pattern, counts }) =>

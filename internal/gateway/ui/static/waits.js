@@ -1,6 +1,5 @@
 // The cards for an item whose job has given it back to wait for other items, a person or the clock.
-// They also list the item's children, which are the items that its job has posted.
-import { cancelChildrenAction } from "./actions/children.js";
+// On request they also list the children that its job has posted since it last started afresh. tree.js shows all descendants.
 import { duration, moment, number, visible } from "./format.js";
 import { hasWorkQueue, useLive, useSession } from "./live.js";
 import { lastLine } from "./previews.js";
@@ -13,7 +12,7 @@ const ITEMS_SHOWN = 20;
 
 /**
  * Returns "waiting" or "sleeping" for an item whose job waits. The board counts such an item as blocked or delayed.
- * @param {Claim} [claim]
+ * @param {Pick<Claim, "status" | "standing" | "wait" | "sleeping">} [claim]
  */
 export function waitStatus(claim) {
   if (!claim?.wait || claim.standing || !["blocked", "delayed"].includes(claim.status)) return undefined;
@@ -112,7 +111,6 @@ function Relatives({ claim, wait, hasChildren }) {
     [
       tabs("only", ["", "not_done"], only),
       wait && hasChildren && html`<a href=${hrefWith({ wait: "", children: true })}>Show all children</a>`,
-      hasChildren && ["cancelled", "done"].includes(claim.status) && cancelChildrenAction(claim),
     ],
   );
 }
@@ -156,7 +154,7 @@ export function useWaits(claim) {
       (page) =>
         page && [
           (page.waits.length > 0 || after) && waitsCard(page, after),
-          (chosen || page.hasChildren) && h(Relatives, { claim: item, wait: chosen, hasChildren: page.hasChildren }),
+          (chosen || (children && page.hasChildren)) && h(Relatives, { claim: item, wait: chosen, hasChildren: page.hasChildren }),
         ],
     ),
   };

@@ -1,5 +1,6 @@
-// The screen for one item or key: its state, waits, log, dependencies, versions, events and readers.
+// The screen for one item or key: its state, run, waits, log, dependencies, versions, events and readers.
 import { itemActions } from "../actions/buttons.js";
+import { cancelChildrenAction } from "../actions/children.js";
 import { itemMessageAction } from "../actions/messages.js";
 import { askList, asksOf } from "../asked.js";
 import { FilesOf, fileList } from "../attachments.js";
@@ -16,6 +17,7 @@ import { retriesText } from "../retries.js";
 import { href } from "../route.js";
 import { guarded, guardedByKey, standingNotice } from "../standing.js";
 import { h } from "../third_party/preact.js";
+import { RunCard } from "../tree.js";
 import { useWaits, waitSentence, waitStatus } from "../waits.js";
 import {
   age,
@@ -219,6 +221,9 @@ function Readers({ name }) {
   );
 }
 
+/** @param {Claim} claim */
+const runCard = (claim) => h(RunCard, { claim, actions: ["cancelled", "done"].includes(claim.status) && cancelChildrenAction(claim) });
+
 export function Item() {
   const {
     params: { key = "", before },
@@ -241,6 +246,7 @@ export function Item() {
     ({ why, landings, match }) => html`
     ${match && summary(match, waits.parents)}
     ${questions.length > 0 && card("Needs an answer", askList(questions))}
+    ${match?.claim && runCard(match.claim)}
     ${waits.cards}
     ${changesCard(landings)}
     ${log}

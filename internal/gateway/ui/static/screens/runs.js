@@ -1,15 +1,18 @@
-// The screen Runs, and its card on the screen Now. A run is the items whose keys share their first two segments, such as claims/monday/**.
+// The screen Runs, and its card on the screen Now. A run is a job with its descendants, or a group of keys: those that share their first
+// two segments, such as claims/monday/**, or those of a flat queue, such as claims/*.
 import { sumsList } from "../attempts.js";
-import { moment, plural } from "../format.js";
+import { moment, number, plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { counted, ifNoQueue, timeLeft } from "../queues.js";
-import { href } from "../route.js";
-import { card, filters, html, itemsLink, pager, show, table } from "../widgets.js";
+import { href, hrefWith } from "../route.js";
+import { LIMITED, REMOVED, treeProgress, treeStatus, treeSums } from "../tree.js";
+import { card, empty, filters, html, itemsLink, pager, show, table } from "../widgets.js";
 
 const RUNS_ON_NOW = 5;
 const RUNS_COMPARED = 1000;
 // One request for a forecast can name this many runs.
 const RUNS_PER_PAGE = 30;
+const JOBS_PER_PAGE = 10;
 
 /** @param {Run} run */
 const isUnfinished = ({ counts }) => [counts.ready, counts.held, counts.delayed, counts.blocked].some(Boolean);
@@ -23,7 +26,7 @@ const urgency = (run) => (run.counts.held ? 3 : isUnfinished(run) ? 2 : Math.sig
 /** @param {Get} get @param {Params} query @param {(runs: Run[]) => Run[]} choose */
 async function loadRuns(get, query, choose = (runs) => runs) {
   /** @type {{runs: Run[], next?: string}} */
-  const { runs, next } = await get("runs", query).catch(ifNoQueue({ runs: [] }));
+  const { runs, next } = await get("runs", { ...query, flat: true }).catch(ifNoQueue({ runs: [] }));
   const chosen = choose(runs);
   const pattern = chosen.filter(isUnfinished).map((run) => run.counts.pattern);
   /** @type {Answer<"getForecast", "queues">} */
@@ -33,7 +36,13 @@ async function loadRuns(get, query, choose = (runs) => runs) {
 }
 
 /** @param {Run} run */
-const removedNote = ({ removed }) => removed && html`<small class="below">not counting ${plural(removed, "removed item")}</small>`;
+function removedNote({ removed = 0, perhaps_removed = 0 }) {
+  const most = removed + perhaps_removed;
+  return (
+    most > 0 &&
+    html`<small class="below">not counting ${perhaps_removed > 0 && `${number(removed)} to `}${plural(most, "removed item")}</small>`
+  );
+}
 
 /** @param {(Run & {forecast?: Forecast})[]} rows */
 const runTable = (rows) =>
@@ -48,10 +57,10 @@ const runTable = (rows) =>
       ["Ended", (run) => moment(run.ended_at, false) ?? "–", "number"],
       ["Time left", (run) => (run.forecast ? timeLeft(run) : "nothing left"), "number"],
     ],
-    "No run matches. A run is a group of items with nested keys, such as claims/monday/a and claims/monday/b.",
+    "No item matches.",
   )}</div>`;
 
-/** The few runs that matter most now. A board without nested keys shows nothing. */
+/** The few runs that matter most now. A board without items shows nothing. */
 export function CurrentRuns() {
   const { scope } = useSession();
   /** @param {Run[]} runs */
@@ -69,11 +78,42 @@ export function CurrentRuns() {
   );
 }
 
+/** @type {Column<TreeItem>[]} */
+const JOB_COLUMNS = [
+  ["Status", treeStatus, "status"],
+  ["Job", (job) => itemsLink(job.key), "name"],
+  ["Progress", treeProgress, "text"],
+  [
+    "Counted with its descendants",
+    (job) => [
+      treeSums(job),
+      job.removed === "perhaps" && html`<small class="below" title=${REMOVED.perhaps}>may lack removed items</small>`,
+    ],
+    "name reach",
+  ],
+];
+
+/** @param {Answer<"listTrees", "items" | "next" | "limited">} page @param {string} [after] */
+const jobsCard = ({ items, next, limited }, after) =>
+  (items.length > 0 || after) &&
+  card("Jobs with children", [
+    html`<div class="roomy">${table(items, (job) => job.key, JOB_COLUMNS, "No more jobs.")}</div>`,
+    limited && empty(LIMITED),
+    (after || next) &&
+      html`<footer>${after && html`<a href=${hrefWith({ jobs_after: "" })}>First jobs</a>`}
+        ${next && html`<a href=${hrefWith({ jobs_after: next })}>More jobs</a>`}</footer>`,
+  ]);
+
 export function Runs() {
   const { params, scope } = useSession();
-  const query = { pattern: params.pattern ?? scope, after: params.after, limit: RUNS_PER_PAGE };
-  const loaded = useLive((get) => loadRuns(get, query), [query], { everyMs: 3000 });
+  const pattern = params.pattern ?? scope;
+  const query = { pattern, after: params.after, limit: RUNS_PER_PAGE };
+  const jobQuery = { pattern, after: params.jobs_after, limit: JOBS_PER_PAGE };
+  const groups = useLive((get) => loadRuns(get, query), [query], { everyMs: 3000 });
+  /** @type {Loaded<Answer<"listTrees">>} */
+  const jobs = useLive((get) => get("trees", jobQuery).catch(ifNoQueue({ items: [] })), [jobQuery], { everyMs: 3000 });
   return html`
-    ${filters([["pattern", "Key pattern", scope ?? "claims/eval-*/**"]])}
-    ${show(loaded, ({ rows, next }) => card("By name", [runTable(rows), pager("after", params.after, next)]))}`;
+    ${filters([["pattern", "Key pattern", scope ?? "claims/eval-*/**"]], { jobs_after: "" })}
+    ${!groups.error && show(jobs, (page) => jobsCard(page, params.jobs_after))}
+    ${show(groups, ({ rows, next }) => card("By name", [runTable(rows), pager("after", params.after, next)]))}`;
 }
