@@ -3,6 +3,7 @@
 #   tools/ui.sh lint              Biome, strict TypeScript, and that third_party has the pinned packages
 #   tools/ui.sh fix               format the sources, and copy the pinned packages to third_party
 #   tools/ui.sh test [PATTERN]    drive real nodes in Chromium; $UI_SCREENSHOTS names a directory for pictures
+#   tools/ui.sh firefox           open every screen in Firefox; it takes $UI_SCREENSHOTS too
 #   tools/ui.sh nightly [PATTERN] run a scheduled job in Python and TypeScript, and restart everything while it waits
 #   tools/ui.sh screenshot        make docs/dashboard.png and docs/board.png
 # It runs $RAFTBOARD_BIN, or builds the program if that is not set.
@@ -37,7 +38,7 @@ prepare_browser() {
   binary=$(realpath "${RAFTBOARD_BIN:-$work/raftboard}")
   [ -n "${RAFTBOARD_BIN:-}" ] || go build -o "$binary" ./cmd/raftboard
   unset "${!RAFTBOARD_@}"
-  export UI_BINARY=$binary RAFTBOARD_CONFIG_DIR=$work/config
+  export UI_BINARY=$binary UI_MANUAL=$root/docs RAFTBOARD_CONFIG_DIR=$work/config
   cd "$work"
 }
 
@@ -69,6 +70,10 @@ test)
   prepare_browser
   timeout 1500 node --test-reporter=spec --test-name-pattern="${2:-.}" dashboard.test.ts
   ;;
+firefox)
+  prepare_browser firefox-esr
+  timeout 1500 node --test-reporter=spec firefox.test.ts
+  ;;
 nightly)
   tools/typescript.sh pack "$work"
   mkdir -p "$work/jobs/node_modules/raftboard"
@@ -85,7 +90,7 @@ screenshot)
   done
   ;;
 *)
-  echo "usage: tools/ui.sh lint | fix | test [PATTERN] | nightly [PATTERN] | screenshot" >&2
+  echo "usage: tools/ui.sh lint | fix | test [PATTERN] | firefox | nightly [PATTERN] | screenshot" >&2
   exit 2
   ;;
 esac

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { accessTests } from "./access.ts";
+import { approvalTests } from "./approval.ts";
 import { attachmentTests } from "./attachments.ts";
 import { attemptTests } from "./attempts.ts";
 import { blackboardTests } from "./blackboard.ts";
@@ -151,6 +152,7 @@ test("a bulk action covers all pages of the filter, and only the count that was 
 waitTests(); // They need an empty "Needs you", and later tests leave a full board, of which the whole cluster warns.
 parentTests();
 treeTests();
+approvalTests();
 outdatedTests();
 blackboardTests();
 steeringTests();

@@ -58,11 +58,14 @@ setDefaultCACertificates([readFileSync("ca.crt", "utf8")]);
 mkdirSync(".pki/nssdb", { recursive: true });
 execFileSync("certutil", "-d sql:.pki/nssdb -A -t C,, -n raftboard -i ca.crt".split(" "));
 
-const browser = await chromium.launch({
-  executablePath: "/usr/bin/chromium",
-  env: { ...process.env, HOME: process.cwd() },
-  args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu", "--font-render-hinting=none"],
-});
+/** Chromium trusts the authorities that were imported in this home directory. */
+export const launchChromium = (home: string) =>
+  chromium.launch({
+    executablePath: "/usr/bin/chromium",
+    env: { ...process.env, HOME: home },
+    args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu", "--font-render-hinting=none"],
+  });
+const sharedBrowser = await launchChromium(process.cwd());
 
 export const origin = `https://${nodes[0].http}`;
 export const createToken = (name: string, flags: string) =>
@@ -98,7 +101,7 @@ export const untilHealthy = () =>
 await untilHealthy();
 
 /** Opens a tab, and collects its exceptions, policy violations and requests to other origins. */
-export async function openTab(url: string, token: string, options: BrowserContextOptions = {}) {
+export async function openTab(url: string, token: string, options: BrowserContextOptions = {}, browser = sharedBrowser) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 860 }, ...options });
   const faults: string[] = [];
   page.setDefaultTimeout(DEADLINE_MS);
@@ -110,4 +113,4 @@ export async function openTab(url: string, token: string, options: BrowserContex
   return { page, faults };
 }
 
-export const shutDown = () => Promise.all([browser.close(), ...nodes.map(kill)]);
+export const shutDown = () => Promise.all([sharedBrowser.close(), ...nodes.map(kill)]);
