@@ -11,6 +11,7 @@ import (
 	"raftboard/fsm/state"
 )
 
+// Each row may have sums under 64 names, and all rows must fit into one message.
 const treePageDefault, treeRowsMax = 20, 1000
 
 // TreePages says which items of a tree to list. The sums never depend on it.

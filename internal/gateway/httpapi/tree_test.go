@@ -114,6 +114,8 @@ func TestATreeSaysThatItemsWereRemoved(t *testing.T) {
 		purge("middle")
 		c.call(200, "GET /trees", "").want(`{"items":[{"sums":{"usd":1001},"removed":"some"}]}`)
 		c.call(200, "GET /tree?key=claims/low", "").want(`{"top":"claims/top","top_removed":null}`)
+		c.call(200, "POST /items/retry", `{"key":"claims/low","status":"done"}`)
+		c.call(200, "GET /tree?key=claims/low", "").want(`{"items":[{"status":"ready","removed":"perhaps"}]}`)
 		purge("top")
 		c.postJobs("top")
 		c.beginJob("top")
