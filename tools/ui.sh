@@ -5,6 +5,7 @@
 #   tools/ui.sh test [PATTERN]    drive real nodes in Chromium; $UI_SCREENSHOTS names a directory for pictures
 #   tools/ui.sh firefox           open every screen in Firefox; it takes $UI_SCREENSHOTS too
 #   tools/ui.sh nightly [PATTERN] run a scheduled job in Python and TypeScript, and restart everything while it waits
+#   tools/ui.sh bench [PATTERN]   measure the screens with 100,000 items: the time to load, and the cost to the node
 #   tools/ui.sh screenshot        make docs/dashboard.png and docs/board.png
 # It runs $RAFTBOARD_BIN, or builds the program if that is not set.
 set -euo pipefail
@@ -82,6 +83,10 @@ nightly)
   prepare_browser
   timeout 1500 node --test-reporter=spec --test-name-pattern="${2:-.}" nightly.test.ts
   ;;
+bench)
+  prepare_browser
+  node bench.ts "${2:-.}"
+  ;;
 screenshot)
   prepare_browser fonts-inter fonts-jetbrains-mono pngquant
   node screenshot.ts
@@ -90,7 +95,7 @@ screenshot)
   done
   ;;
 *)
-  echo "usage: tools/ui.sh lint | fix | test [PATTERN] | firefox | nightly [PATTERN] | screenshot" >&2
+  echo "usage: tools/ui.sh lint | fix | test [PATTERN] | firefox | nightly [PATTERN] | bench [PATTERN] | screenshot" >&2
   exit 2
   ;;
 esac
