@@ -102,9 +102,9 @@ async function call(url, init, onProgress = () => {}, read = undefined) {
   }
 }
 
-/** @param {string} board @param {AbortSignal[]} signals @returns {Get} */
+/** @param {string} board @param {AbortSignal[]} signals @param {(response: Response) => void} [onAnswer] @returns {Get} */
 export const reader =
-  (board, ...signals) =>
+  (board, signals = [], onAnswer = undefined) =>
   async (path, params = {}) => {
     const silence = new AbortController();
     let timer = 0;
@@ -114,7 +114,12 @@ export const reader =
     };
     onProgress();
     const signal = AbortSignal.any([...signals, silence.signal]);
-    return call(urlOf(board, path) + queryString(params), { signal }, onProgress).finally(() => clearTimeout(timer));
+    /** @param {Response} response */
+    const read = async (response) => {
+      onAnswer?.(response);
+      return parse(await textOf(response, onProgress));
+    };
+    return call(urlOf(board, path) + queryString(params), { signal }, onProgress, read).finally(() => clearTimeout(timer));
   };
 
 /**

@@ -1,6 +1,7 @@
 // The session that all screens share, and the hooks that keep a screen up to date.
 // A hidden browser tab loads only the counts that its title shows.
 import { asProblem, queryString, reader, urlOf, watch } from "./api.js";
+import { costOf, restAfter } from "./pace.js";
 import { currentRoute } from "./route.js";
 import { useContext, useEffect, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { createContext } from "./third_party/preact.js";
@@ -10,6 +11,20 @@ export const useSession = () => useContext(SessionContext);
 
 /** Whether the board is known to have its work queue turned on. @param {Pick<Session, "counts">} session */
 export const hasWorkQueue = ({ counts }) => counts?.without.includes("lease") === false;
+
+/** @param {Queue} queue */
+export const unfinishedCount = ({ ready = 0, held = 0, delayed = 0, blocked = 0 }) => ready + held + delayed + blocked;
+
+/**
+ * The pattern for examples and defaults: the token's scope, or the queue with the most work left, or else the one that has had most.
+ * @param {Pick<Session, "counts" | "scope">} session
+ */
+export function mainQueue({ counts, scope }) {
+  /** @param {Queue} queue */
+  const ended = ({ done = 0, parked = 0, cancelled = 0 }) => done + parked + cancelled;
+  const [busiest] = counts?.queues.toSorted((a, b) => unfinishedCount(b) - unfinishedCount(a) || ended(b) - ended(a)) ?? [];
+  return scope ?? busiest?.pattern ?? "";
+}
 
 /**
  * A signed-in user has a stored credential. The exception is a node's certificate, which has the reserved name "operator".
@@ -46,7 +61,7 @@ function useRepeat(task, inputs, evenIfHidden = false) {
 }
 
 /**
- * Loads data again and again, less often if that takes long. After an error it keeps the last data.
+ * Loads data again and again, less often if that costs the node much. After an error it keeps the last data.
  * With `on`, it loads only when `on` has changed. Use that to read the values of keys, because the board records each such read.
  * A constant such as "once" loads only at first, and after `refreshAll`.
  * @template T
@@ -65,16 +80,19 @@ export function useLive(load, inputs, { on, everyMs = 1000, hiddenEveryMs } = {}
   useRepeat(
     async (signal) => {
       const { load, on, loaded } = latest.current;
-      const began = performance.now();
+      let costMs = 0;
+      const get = reader(board, [signal], (response) => {
+        costMs += costOf(response);
+      });
       /** @type {Loaded<T>} */
-      const next = await load(reader(board, signal), loaded.data).then(
+      const next = await load(get, loaded.data).then(
         (data) => ({ data }),
         (error) => ({ data: loaded.data, error: asProblem(error) }),
       );
       if (signal.aborted) return;
       setState({ ...next, id });
       if (document.hidden && hiddenEveryMs) await sleep(hiddenEveryMs);
-      else await sleep(next.error ? 2000 : Math.max(everyMs, Math.min(5000, 10 * (performance.now() - began))));
+      else await sleep(next.error ? 2000 : restAfter(costMs, everyMs));
       // After an error we normally load again. Two errors count as an answer instead: a bad request (400) would fail again,
       // and repeating a one-time search after "too many requests" (429) would keep a busy node busy.
       const isTooBusy = on === "once" && next.error?.status === 429;
