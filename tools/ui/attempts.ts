@@ -183,7 +183,7 @@ export function attemptTests() {
       ["phone", PHONE],
     ] as const) {
       const page = await open(t, "hung/now", operator, options);
-      for (const text of ["quiet for", "epoch 3 of 9", `waiting for ${MARKUP}`, /slot\s0/]) await see(card(page, "Held"), text);
+      for (const text of ["quiet for", "epoch 3 of 9", `waiting for ${MARKUP}`, /slot\s0/]) await see(card(page, "Running"), text);
       await see(card(page, "Needs you"), "quiet for");
       await see(card(page, "Runs"), "claims/monday/**");
       await audit(page, `hung-${look}`);

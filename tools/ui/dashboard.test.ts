@@ -10,12 +10,13 @@ import { attemptTests } from "./attempts.ts";
 import { blackboardTests } from "./blackboard.ts";
 import { newBoard, numbered, researchBoard } from "./boards.ts";
 import { api, binary, createToken, eventually, kill, nodes, openTab, operator, origin, shutDown, start, untilHealthy } from "./harness.ts";
+import { nowTests } from "./now.ts";
 import { outdatedTests } from "./outdated.ts";
 import { parentTests } from "./parents.ts";
 import { steeringTests } from "./steering.ts";
 import { teamTests } from "./team.ts";
 import { treeTests } from "./trees.ts";
-import { audit, button, confirm, follow, go, open, see, tabTo } from "./user.ts";
+import { audit, button, card, confirm, follow, go, open, see, tabTo } from "./user.ts";
 import { waitTests } from "./waits.ts";
 
 // The demo runs beside the first tests, because it waits before its first failover.
@@ -150,6 +151,7 @@ test("a bulk action covers all pages of the filter, and only the count that was 
 });
 
 waitTests(); // They need an empty "Needs you", and later tests leave a full board, of which the whole cluster warns.
+nowTests();
 parentTests();
 treeTests();
 approvalTests();
@@ -173,7 +175,7 @@ test("a token from Connect has only its role, and a key scope still has screens"
   await admin.getByLabel("Role").selectOption("observer");
   await confirm(admin, /TOKEN=rbt_/);
   const token = /rbt_\w+/.exec(await admin.innerText("main"))?.[0];
-  const [invite, login, mcp, , , environment, curl] = await admin.locator("pre").allInnerTexts();
+  const [invite, login, mcp, , environment, curl] = await admin.locator("pre", { hasNotText: "raftboard work" }).allInnerTexts();
   assert.match(`${invite}\n${login}`, /^raftboard invite .*--boards research\nraftboard login STRING\nexport RAFTBOARD_BOARD=research$/);
   const terminal = `set -e; raftboard() { "$UI_BINARY" "$@"; }; echo ${operator} >admin.token; export RAFTBOARD_TOKEN_FILE=admin.token`;
   const script = [terminal, environment, mcp, curl, "raftboard token whoami"].join("\n");
@@ -308,6 +310,8 @@ test("the leader steps down, and the page reports a lost majority and a lost nod
   await Promise.all(nodes.slice(1).map(kill));
   await see(page, "cannot reach a leader");
   await see(page, "The node n3 does not answer");
+  await see(card(page, "Time left"), "unknown");
+  assert.match(await page.title(), /^\(Not live\)/);
   await see(await open(t, "research/cluster"), "raftboard recover");
   await kill(nodes[0]);
   await see(page, `The node at ${nodes[0].http} does not answer`);
@@ -347,21 +351,4 @@ test("100,000 items stay on the node, and the last of them still needs you", asy
   const { events } = await board.call(`events?kind=post&limit=1&after_rev=${await revisions.first().innerText()}`);
   assert.deepEqual([await revisions.count(), events[0].rev], [250, oldestShown]);
   assert.ok(largest > 0 && largest < 200_000, `an answer had ${largest} bytes`);
-  await go(page, "large/now");
-  for (const path of [
-    "counts",
-    "activity",
-    "forecast?pattern=claims/*",
-    "failures",
-    "workers",
-    ...["status=parked", "status=stalled", "status=ready", "text=needle"].map((q) => `search?count=true&limit=50&${q}`),
-  ]) {
-    const times = [];
-    for (let i = 0; i < 5; i++) {
-      const began = performance.now();
-      await board.call(path);
-      times.push(performance.now() - began);
-    }
-    t.diagnostic(`${path}: ${Math.min(...times).toFixed(1)} ms`);
-  }
 });

@@ -18,5 +18,5 @@ export async function devNode(t: TestContext, ...flags: string[]) {
     const init = { method: body ? "POST" : "GET", headers: { "Raftboard-As": "scout" }, body: JSON.stringify(body) };
     return (await fetch(`${url}/v1/boards/default/${path}`, init)).json();
   };
-  return { url, call };
+  return { url, call, node };
 }

@@ -156,7 +156,7 @@ export function waitTests() {
     assert.equal(await board.status("east/tomorrow"), "delayed");
   });
 
-  test("on a phone, Needs you comes first, and every kind of row fits with long keys", async (t) => {
+  test("on a phone, every kind of row under Needs you fits with long keys", async (t) => {
     const board = await newBoard("phone");
     for (const add of [addStuckItems, addStuckQueues, addFailingWorkers, addDecisions, addEndlessReview]) await add(board);
     execSync("git init -q repo && git -C repo -c user.name=a -c user.email=a@example.com commit --allow-empty -m first", { env: GIT_ENV });
@@ -169,8 +169,6 @@ export function waitTests() {
       await audit(page, picture);
       assert.deepEqual(await needs.evaluate(misfits), { outside: [], squeezed: [], tall: [] });
     };
-    await needs.waitFor();
-    assert.match(await page.locator("main > :not(header)").first().innerText(), /^Needs you/);
     await check("phone-at-once", [
       "no completion for",
       "budget",

@@ -58,6 +58,7 @@ declare global {
   type GraphNode = http.GraphNode & { counts?: Queue };
   type RetryWait = http.RetryWait;
   type Stranded = http.Stranded;
+  type Unserved = http.Unserved;
   type Wait = http.JobWait;
   type AwaitedRow = http.AwaitedItem;
   type Graph = Omit<Answer<"getGraph">, "nodes"> & { nodes: GraphNode[] };
@@ -107,6 +108,8 @@ declare global {
     waits: RetryWait[];
     stranded: Stranded[];
     unlisted: number;
+    unserved: Unserved[];
+    unservedCount: number;
     hasWorkers: boolean;
     time: string;
   };

@@ -9,7 +9,7 @@ import { Access } from "./screens/access.js";
 import { Agents } from "./screens/agents.js";
 import { Asked } from "./screens/asked.js";
 import { Board } from "./screens/board.js";
-import { ClusterScreen } from "./screens/cluster.js";
+import { ClusterScreen, withoutPresent } from "./screens/cluster.js";
 import { Connect } from "./screens/connect.js";
 import { Events } from "./screens/events.js";
 import { Failures } from "./screens/failures.js";
@@ -175,6 +175,9 @@ function Dashboard({ onRefused }) {
   const { questions, asked, unread } = usePending(me, counts);
   const asks = useAsks({ me, counts });
   const unanswered = asked + (asks.data?.mine.length ?? 0);
+  // A hidden tab loads only the questions, so only they can tell whether it has lost the node.
+  const isTitleStale = Boolean(questions.error ?? asks.error ?? (!document.hidden && error));
+  const titleNote = isTitleStale ? "Not live" : unanswered > 0 && countText(unanswered);
   const { view, title = "Not found" } = SCREENS.find((known) => nameOf(known) === screen) ?? {};
   const heading = (screen === "item" && visible(params.key)) || title;
   const shownHeading = useRef(heading);
@@ -184,10 +187,10 @@ function Dashboard({ onRefused }) {
     if (!location.hash && me?.boards) location.replace(`#/${me.boards[0]}/now`);
   }, [error, me]);
   useLayoutEffect(() => {
-    document.title = `${unanswered ? `(${countText(unanswered)}) ` : ""}${heading} · ${board} · raftboard`;
+    document.title = `${titleNote ? `(${titleNote}) ` : ""}${heading} · ${board} · raftboard`;
     if (shownHeading.current !== heading) focusHeading();
     shownHeading.current = heading;
-  }, [heading, board, unanswered]);
+  }, [heading, board, titleNote]);
   // After a navigation, close the dialog, which belongs to the old screen. The link that was followed, such as "Next page",
   // may have vanished and taken the focus with it. The heading then gets the focus.
   useLayoutEffect(() => {
@@ -207,7 +210,7 @@ function Dashboard({ onRefused }) {
     params,
     scope,
     me,
-    cluster: cluster.data,
+    cluster: cluster.data && (cluster.error || error?.status === 0 ? withoutPresent(cluster.data) : cluster.data),
     counts,
     offline: Boolean(error),
     questions,
@@ -233,10 +236,10 @@ function Dashboard({ onRefused }) {
   };
   return html`<${SessionContext.Provider} value=${session}>
     ${h(Sidebar, { screen })}
-    <main class=${error && (screen !== "cluster" || cluster.error) ? "outdated" : ""}>
+    <main class=${(screen === "cluster" ? cluster.error : error) ? "outdated" : ""}>
       <header>
         <h1 tabindex="-1">${heading}</h1>
-        ${counts && html`<span class="badge ${error ? "bad" : "good"}">${error ? "Not live" : "Live"}</span>`}
+        ${counts && html`<span class="badge ${trouble ? "bad" : "good"}">${trouble ? "Not live" : "Live"}</span>`}
       </header>
       ${trouble && outage(trouble, counts)}
       ${counts?.closed && html`<p class="notice warn">This board is closed. You can read it, but not change it.</p>`}

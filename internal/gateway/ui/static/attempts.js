@@ -1,6 +1,7 @@
 // What a job has told about itself: where it runs, how far it is, and what it printed last.
 import { amount, duration, number, visible } from "./format.js";
 import { useSession } from "./live.js";
+import { ifLive } from "./stale.js";
 import { h } from "./third_party/preact.js";
 import { html } from "./widgets.js";
 
@@ -49,7 +50,7 @@ function Silence({ running }) {
 }
 
 /** The time since a job last printed or reported progress. @param {AttemptRow} [running] */
-export const silence = (running) => running && h(Silence, { running });
+export const silence = (running) => running && ifLive(h(Silence, { running }), null);
 
 /** @param {AttemptRow} [running] */
 export const lastWords = (running) =>

@@ -6,6 +6,7 @@ import { landingNote, waitsToLand } from "./landing.js";
 import { lastLine, previewOf } from "./previews.js";
 import { retriesText } from "./retries.js";
 import { href } from "./route.js";
+import { ifLive } from "./stale.js";
 import { standingReason } from "./standing.js";
 import { suspendedAt, waitName, waitSentence, waitStatus } from "./waits.js";
 import { age, badge, html, itemsLink, refLink } from "./widgets.js";
@@ -41,7 +42,7 @@ export const holderLink = ({ claim }) =>
  */
 export const leaseLeft = ({ claim, stalled }) =>
   claim?.status === "held" &&
-  html`<span class="lease">valid for ${duration(claim.expires_in_ms ?? 0)}</span> ${stalled && html`<span class="badge warn">not renewed</span>`}`;
+  html`<span class="lease">${ifLive(`valid for ${duration(claim.expires_in_ms ?? 0)}`)}</span> ${stalled && html`<span class="badge warn">not renewed</span>`}`;
 
 /**
  * Says why an item failed or stopped. A parked item's own reason repeats the number of attempts, so this prefers the worker's error.

@@ -3,6 +3,7 @@ import { clock, duration, number, pace, period, plural, UNITS_MS } from "./forma
 import { useLive, useSession } from "./live.js";
 import { ifNoQueue } from "./queues.js";
 import { hrefWith } from "./route.js";
+import { ifLive } from "./stale.js";
 import { html, show, tile } from "./widgets.js";
 
 const RATE_WINDOW_MS = 10000;
@@ -110,11 +111,11 @@ export function Plots() {
     const toggle = html` · <a href=${hrefWith({ zoom: zoom ? "" : "10m" })}>${zoom ? "Show the day" : "Show 10 minutes"}</a>`;
     const outages = outagesOf(spans).slice(-OUTAGE.shown);
     return [
-      tile("Queue depth", html`${number(fine.at(-1)?.waiting ?? 0)} <small>waiting</small>`, [
+      tile("Queue depth", ifLive(html`${number(fine.at(-1)?.waiting ?? 0)} <small>waiting</small>`, "Unknown"), [
         plot("busy", spans, waiting),
         html`<small>Last ${duration(shownMs)} · peak ${number(Math.max(0, ...waiting))}${(zoom || shownMs > 10 * UNITS_MS.m) && toggle}</small>`,
       ]),
-      tile("Throughput", html`${rate} <small>done / ${unit}</small>`, [
+      tile("Throughput", ifLive(html`${rate} <small>done / ${unit}</small>`, "Unknown"), [
         plot("good", spans, done, failed),
         html`<small>${number(total)} done · peak ${pace(Math.max(0, ...done))}${failed.some(Boolean) && " · red: failed"}</small>`,
       ]),

@@ -4,6 +4,7 @@ import { place } from "./attempts.js";
 import { duration, plural, visible } from "./format.js";
 import { gist, lastLine } from "./previews.js";
 import { href } from "./route.js";
+import { ifLive } from "./stale.js";
 import { badge, html, refLink, table } from "./widgets.js";
 
 const GROUPS_SHOWN = 3;
@@ -67,7 +68,7 @@ export const byReason = (rows) => [...Map.groupBy(rows, (row) => gist(row.last_e
 /** Each group gets one row. @param {NamedProcess[][]} groups */
 export const processTable = (groups) =>
   table(groups, ([{ name, process }]) => [name, process.host, process.pid, process.worker_id].join(), [
-    ["State", ([row]) => badge(processState(row)), "status"],
+    ["State", ([row]) => ifLive(badge(processState(row)), badge("unknown")), "status"],
     ["Process", who, "item"],
     ["Details", trouble, "text"],
   ]);

@@ -3,6 +3,7 @@ import { anyMatches } from "./board/keys.js";
 import { amount, duration, number, plural, rateText, visible } from "./format.js";
 import { useLive, useSession } from "./live.js";
 import { href } from "./route.js";
+import { ifLive } from "./stale.js";
 import { h } from "./third_party/preact.js";
 import { age, flagBadges, html, toneOf } from "./widgets.js";
 
@@ -92,7 +93,10 @@ function WhyNothingEnds({ counts: { pattern, ready = 0, held = 0, delayed = 0 } 
 }
 
 /** @param {{forecast?: Forecast, counts: Queue}} queue */
-export function timeLeft({ forecast, counts }) {
+export const timeLeft = (queue) => ifLive(forecastText(queue));
+
+/** @param {{forecast?: Forecast, counts: Queue}} queue */
+function forecastText({ forecast, counts }) {
   if (!forecast) return "–";
   if (forecast.unknown === "no_progress") return h(WhyNothingEnds, { counts });
   if (forecast.unknown) return forecast.unknown === "empty" ? "nothing left" : forecast.unknown;

@@ -2,6 +2,7 @@
 import { duration, shortRef, valueText, visible } from "./format.js";
 import { refreshAll, useSession } from "./live.js";
 import { currentRoute, href, hrefOfRef, hrefWith } from "./route.js";
+import { drawnFrom, useIsStale } from "./stale.js";
 import { useState } from "./third_party/hooks.js";
 import htm from "./third_party/htm.js";
 import { h } from "./third_party/preact.js";
@@ -14,7 +15,7 @@ export const focusHeading = () => document.querySelector("h1")?.focus();
 const TONES = Object.entries({
   good: "done complete completed phase_complete healthy leader valid landed usable",
   busy: "held working open claim reclaim in_progress phase_lock lock unread checking",
-  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused rests_on_invalidated sources_unknown flagged held_up abandoned rests drains retrying ride-out looping outdated incomplete",
+  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused rests_on_invalidated sources_unknown flagged held_up abandoned rests drains retrying ride-out looping outdated incomplete no_worker",
   bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected asking question backs_off slot_fails down full no_store not_shared wrong_store timed_out wrong_person missing",
   pending: "blocked waiting sleeping waited expected",
   withdrawn: "cancelled cancel revoked",
@@ -58,6 +59,8 @@ export const facts = (all) =>
 function Age({ time, suffix }) {
   const { counts, offline } = useSession();
   const now = counts && !offline ? Date.parse(counts.time) : Date.now();
+  // Without "ago", this is how long something has lasted, and stale data cannot tell whether it still does.
+  if (useIsStale() && !suffix) return "an unknown time";
   return html`<time datetime=${time} title=${time}>${duration(now - Date.parse(time))}${suffix}</time>`;
 }
 
@@ -86,7 +89,7 @@ const LoadError = ({ error }) => !useSession().offline && problem(error);
 
 /** @template T @param {Loaded<T>} loaded @param {(data: T) => unknown} render */
 export const show = ({ data, error }, render) =>
-  html`${error && h(LoadError, { error })}${data ? render(data) : !error && html`<p class="empty" aria-busy="true">Loading…</p>`}`;
+  html`${error && h(LoadError, { error })}${data ? drawnFrom([{ error }], render(data)) : !error && html`<p class="empty" aria-busy="true">Loading…</p>`}`;
 
 const SHOWN_CHARACTERS = 4000;
 const SHOWN_LINES = 60;

@@ -1,5 +1,6 @@
 // Posting one item.
 import { Action } from "../dialog.js";
+import { mainQueue } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
 import { filePicker } from "./attach.js";
@@ -9,7 +10,7 @@ import { WRITERS } from "./roles.js";
 /** @param {Session} session @returns {DialogContent} */
 function dialog(session) {
   const initial = { priority: "5" };
-  const queue = session.params.pattern ?? session.scope ?? session.counts?.queues[0]?.pattern ?? "";
+  const queue = session.params.pattern ?? mainQueue(session);
   const files = filePicker(session, "Files");
   return {
     title: `Post an item to the board ${session.board}`,

@@ -3,6 +3,7 @@ import { messageAction } from "../actions/messages.js";
 import { number, plural, visible } from "../format.js";
 import { useSession } from "../live.js";
 import { href } from "../route.js";
+import { ifLive } from "../stale.js";
 import { countText, doings, useAgents } from "../team.js";
 import { age, badge, card, empty, filters, html, show, table, tabs, toneOf } from "../widgets.js";
 
@@ -18,7 +19,7 @@ const asks = ({ question }) =>
 
 /** @type {Column<Agent>[]} */
 const COLUMNS = [
-  ["Status", (a) => badge(a.status), "status"],
+  ["Status", (a) => ifLive(badge(a.status), badge("unknown")), "status"],
   ["Agent", nameAndSessions, "worker"],
   ["Doing", (a) => [asks(a), doings(a)], "text doings"],
   ["Unread", (a) => countText(a.unread), "number"],
@@ -52,7 +53,7 @@ export function Agents() {
           total > agents.length &&
             empty(`This covers the ${number(agents.length)} names of ${number(total)} that are here or were seen last.`),
         ],
-        tally(rows),
+        ifLive(tally(rows), null),
       );
     })}`;
 }

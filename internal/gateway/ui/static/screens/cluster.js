@@ -4,6 +4,19 @@ import { bytes, duration, exactDuration, number, plural, visible } from "../form
 import { useSession } from "../live.js";
 import { age, badge, card, html, table, tile } from "../widgets.js";
 
+/**
+ * What is left of the node's last answer once it gives no more: the members and the history, but nothing about the present.
+ * @param {Cluster} last @returns {Cluster}
+ */
+export const withoutPresent = (last) => ({
+  ...last,
+  health: "unknown",
+  leader: undefined,
+  warnings: [],
+  notes: [],
+  nodes: last.nodes.map((node) => ({ ...node, role: "unknown", note: undefined, round_trips: undefined, attachments: undefined })),
+});
+
 /** @param {ClusterNode} node */
 function newestBackup({ backups }) {
   if (!backups) return "off";
@@ -81,17 +94,19 @@ export function ClusterScreen() {
   const { nodes } = cluster;
   const committed = Math.max(...nodes.map((node) => node.commit));
   const successors = nodes.filter((node) => node.role === "follower" && node.suffrage === "voter" && node.ready);
+  const isKnown = cluster.health !== "unknown";
   /** @param {(node: ClusterNode) => unknown} cell @returns {typeof cell} */
-  const ifReachable = (cell) => (node) => (node.role === "unreachable" ? "–" : cell(node));
+  const ifReachable = (cell) => (node) => (node.role === "unreachable" || !isKnown ? "–" : cell(node));
   return html`
     <div class="tiles">
       ${tile("Health", html`<span class="word">${cluster.health}</span>`, html`<small>${cluster.cluster_name && `${cluster.cluster_name} · `}Feature level ${cluster.level}</small>`)}
-      ${tile("Leader", cluster.leader?.name ?? "None", cluster.leader && html`<small>Term ${cluster.term} · ${plural(cluster.recent_elections, "election")} in the last hour</small>`)}
-      ${tile("Can lose", plural(cluster.can_lose, "node"), html`<small>of ${plural(cluster.voters, "voter")}</small>`)}
+      ${tile("Leader", cluster.leader?.name ?? (isKnown ? "None" : "Unknown"), cluster.leader && html`<small>Term ${cluster.term} · ${plural(cluster.recent_elections, "election")} in the last hour</small>`)}
+      ${tile("Can lose", isKnown ? plural(cluster.can_lose, "node") : "Unknown", html`<small>of ${plural(cluster.voters, "voter")}</small>`)}
       ${cluster.memory && budgetTile("Memory budget", cluster.memory)}
       ${cluster.disk && diskTile(cluster.disk)}
     </div>
     ${
+      isKnown &&
       !cluster.leader &&
       html`<p class="notice warn">Start the nodes that are missing. If most are gone for good, follow "Lost majority" in the manual, or read raftboard recover --help.</p>`
     }

@@ -1,9 +1,11 @@
 // The screen Connect: the commands and environment variables with which an agent or a worker reaches this board.
 import { createTokenAction, inviteAction } from "../actions/invite.js";
 import { behindProxy } from "../api.js";
-import { isAuthenticated, useSession } from "../live.js";
+import { isAuthenticated, mainQueue, unfinishedCount, useLive, useSession } from "../live.js";
 import { useState } from "../third_party/hooks.js";
-import { card, copyButton, html } from "../widgets.js";
+import { h } from "../third_party/preact.js";
+import { loadWorkers } from "../unserved.js";
+import { card, copyButton, html, show } from "../widgets.js";
 
 /** @param {string} title @param {string} text */
 const snippet = (title, text) => card(title, html`<article><pre>${text}</pre></article>`, copyButton("Copy", text));
@@ -19,7 +21,7 @@ const proxyEndsTLS = () => location.protocol === "https:" && behindProxy();
 
 /** @param {Session} session @param {string} secret */
 function snippets(session, secret) {
-  const { board, cluster, counts } = session;
+  const { board, cluster } = session;
   const needsAuthority = location.protocol === "https:" && !proxyEndsTLS();
   const throughProxy = { ENDPOINTS: `${location.hostname}:${location.port || 443}`, SERVER_NAME: location.hostname, PROFILE: "none" };
   const authenticated = isAuthenticated(session);
@@ -48,12 +50,34 @@ function snippets(session, secret) {
     powerShell: powerShell.filter(Boolean).join("\n"),
     environment: environment.filter(Boolean).join("\n"),
     curl: `${curl.filter(Boolean).join(" ")} "$RAFTBOARD_URL/v1/boards/$RAFTBOARD_BOARD/keys"`,
-    uses: {
-      "An MCP agent: claude-code, codex, gemini, opencode or cursor": `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} --merge`,
-      "Any program as a worker": `raftboard work ${shellWord(counts?.queues[0]?.pattern ?? "claims/*")} -j 4 -- ./your-program`,
-      Python: 'import raftboard\n\nraftboard.connect().append("facts/hello", "world")',
-    },
+    mcp: `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} --merge`,
   };
+}
+
+/**
+ * The queues to offer a worker for: those that lack one, or else those that have work. The URL can only choose among them,
+ * so that a crafted link cannot put words into a command.
+ * @param {Unserved[]} unserved @param {Session} session @returns {{pattern: string, for?: string}[]}
+ */
+function queuesToServe(unserved, session) {
+  const { params, counts, scope } = session;
+  const chosen = unserved.filter((queue) => queue.pattern === params.queue && queue.for === params.for);
+  const withWork = scope ? [] : (counts?.queues.filter(unfinishedCount) ?? []);
+  const main = [{ pattern: mainQueue(session) }].filter(({ pattern }) => pattern);
+  return [chosen, unserved, withWork].find((queues) => queues.length) ?? main;
+}
+
+/** With authentication, a worker has the name of its login. @param {{pattern: string, for?: string}} queue @param {Session} session */
+function workerSnippet({ pattern, for: name }, session) {
+  const asName = name && !isAuthenticated(session) ? ` --as ${shellWord(name)}` : "";
+  const login = name && isAuthenticated(session) ? `, logged in as ${name}` : "";
+  return snippet(`Any program as a worker for ${pattern}${login}`, `raftboard work ${shellWord(pattern)}${asName} -j 4 -- ./your-program`);
+}
+
+function WorkerSnippets() {
+  const session = useSession();
+  const loaded = useLive((get) => loadWorkers(get, session), [session.scope], { everyMs: 3000 });
+  return show(loaded, ({ unserved = [] }) => queuesToServe(unserved, session).map((queue) => workerSnippet(queue, session)));
 }
 
 /** @param {Session} session */
@@ -73,8 +97,12 @@ const invitationCard = ({ board }) =>
 export function Connect() {
   const session = useSession();
   const [secret, setSecret] = useState("");
-  const { environment, powerShell, curl, uses } = snippets(session, secret);
-  const examples = Object.entries(uses).map(([title, text]) => snippet(title, text));
+  const { environment, powerShell, curl, mcp } = snippets(session, secret);
+  const examples = [
+    h(WorkerSnippets, {}),
+    snippet("An MCP agent: claude-code, codex, gemini, opencode or cursor", mcp),
+    snippet("Python", 'import raftboard\n\nraftboard.connect().append("facts/hello", "world")'),
+  ];
   const forWindows = onWindows() && snippet("The environment in PowerShell", powerShell);
   if (!isAuthenticated(session)) return [snippet("First, set the environment", environment), forWindows, examples, snippet("HTTP", curl)];
   const advice = secret

@@ -1,7 +1,7 @@
 // The screen Failures: the unfinished items that have failed, grouped by their reason.
 import { bulkRequeue, groupRequeue } from "../actions/buttons.js";
 import { number, plural, visible } from "../format.js";
-import { useLive, useSession } from "../live.js";
+import { mainQueue, useLive, useSession } from "../live.js";
 import { unfolded } from "../previews.js";
 import { ifNoQueue } from "../queues.js";
 import { href } from "../route.js";
@@ -34,7 +34,7 @@ export function Failures() {
     { on: counts?.rev, everyMs: 3000 },
   );
   return html`
-    ${filters([["pattern", "Key pattern", scope ?? "claims/*"]])}
+    ${filters([["pattern", "Key pattern", mainQueue({ counts, scope })]])}
     ${show(failures, ({ total, parked, others, groups }) =>
       card(
         `${plural(total, "failed item")}, by reason`,

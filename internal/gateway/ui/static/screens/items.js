@@ -3,7 +3,7 @@ import { bulkActions } from "../actions/buttons.js";
 import { postAction } from "../actions/post.js";
 import { ITEM_COLUMNS, itemsOfStatus, reasonOf } from "../claims.js";
 import { plural } from "../format.js";
-import { useLive, useSession } from "../live.js";
+import { mainQueue, useLive, useSession } from "../live.js";
 import { searchWithPreviews } from "../previews.js";
 import { hrefWith } from "../route.js";
 import { card, filters, html, pager, show, table, tabs } from "../widgets.js";
@@ -43,7 +43,7 @@ export function Items() {
   return html`
     ${filters([
       ["text", "Text", "in a key, value or failure"],
-      ["pattern", "Key pattern", scope ?? "claims/*"],
+      ["pattern", "Key pattern", mainQueue({ counts, scope })],
       ["holder", "Holder", "any"],
     ])}
     <div class="toolbar">${tabs("status", STATUS_TABS.concat(LANDING_TABS), status, "all keys")}${hasQueue && postAction()}</div>

@@ -1,4 +1,4 @@
-// The screen Now, where the dashboard opens: an overview, the card "Needs you" with all that waits for a person, and the running work.
+// The screen Now, where the dashboard opens: the running work, the card "Needs you" with all that waits for a person, and an overview.
 import { bulkRequeue, groupRequeue, itemActions } from "../actions/buttons.js";
 import { pauseAction } from "../actions/rules.js";
 import { firstAsks } from "../asked.js";
@@ -10,7 +10,7 @@ import { holderLink, ITEM_COLUMNS, itemsOfStatus, jobNotes, keyAndInput } from "
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, moment, number, plural, visible } from "../format.js";
 import { waitsToLand } from "../landing.js";
-import { allPages, useChanges, useLive, useSession, useWindowEvent } from "../live.js";
+import { allPages, hasWorkQueue, useChanges, useLive, useSession, useWindowEvent } from "../live.js";
 import { Plots } from "../plots.js";
 import { byReason, processesOf, processTable } from "../processes.js";
 import { QuestionList } from "../questions.js";
@@ -18,36 +18,54 @@ import { doneText, ifNoQueue, itemCount, lastChange, progress, STATUSES, timeLef
 import { retryTable } from "../retries.js";
 import { roundsTable } from "../rounds.js";
 import { href } from "../route.js";
+import { drawnFrom, ifLive } from "../stale.js";
+import { Steady } from "../steady.js";
 import { stuckTable } from "../stuck.js";
 import { countText } from "../team.js";
-import { Fragment, h } from "../third_party/preact.js";
+import { h } from "../third_party/preact.js";
+import { loadWorkers, unservedTable } from "../unserved.js";
 import { age, badge, card, empty, html, itemsLink, refLink, show, table, tile, toneOf } from "../widgets.js";
 import { CurrentRuns } from "./runs.js";
 
 const NEEDS_SHOWN = 5;
-const HELD_SHOWN = 100;
+/** So few running items are shown that "Needs you" begins on the first screen. All that are loaded are checked for quiet jobs. */
+const RUNNING = { shown: 5, shownOnPhone: 2, loaded: 100 };
 const QUEUES_SHOWN = 10;
 const PAUSED_SHOWN = 3;
+const NOT_KNOWN = "There was nothing when the node last answered. The present is unknown.";
+const UNKNOWN_COUNT = html`<span class="count plain">unknown</span>`;
 
-/** The node counts over all items and sends only the rows that are shown. @param {Get} get @param {Session} session */
-async function loadItems(get, session) {
-  const { counts, scope } = session;
+/**
+ * The node counts over all items and sends only the rows that are shown.
+ * @param {Get} get @param {Session} session @returns {(status: string, limit: number, more?: Params) => Promise<Matches>}
+ */
+const finder = (get, session) => async (status, limit, more) => {
   const none = { matches: [], total: 0 };
-  /** @type {(status: string, limit: number, more?: Params) => Promise<Matches>} */
-  const find = async (status, limit, more) =>
-    counts?.without.includes("lease")
-      ? none
-      : get("search", { pattern: scope, status, limit, count: true, previews: true, ...more }).catch(ifNoQueue(none));
+  const query = { pattern: session.scope, status, limit, count: true, previews: true, ...more };
+  return hasWorkQueue(session) ? get("search", query).catch(ifNoQueue(none)) : none;
+};
+
+/** This is cheap on any board. It is loaded apart from the stopped items, so that it stays fresh if they are many. @param {Get} get @param {Session} session */
+async function loadRunning(get, session) {
+  const find = finder(get, session);
   const oldest = { oldest_first: true };
-  const [stalled, parked, held, heldUp, outdated, lacking] = await Promise.all([
+  const [held, stalled, heldUp] = await Promise.all([
+    find("held", RUNNING.loaded, oldest),
     find("stalled", NEEDS_SHOWN, oldest),
-    find("parked", NEEDS_SHOWN),
-    find("held", HELD_SHOWN, oldest),
     find("held_up", NEEDS_SHOWN, oldest),
+  ]);
+  return { held, stalled, heldUp };
+}
+
+/** @param {Get} get @param {Session} session */
+async function loadStopped(get, session) {
+  const find = finder(get, session);
+  const [parked, outdated, lacking] = await Promise.all([
+    find("parked", NEEDS_SHOWN),
     find("outdated", NEEDS_SHOWN, { previews: false }), // a preview of a result would count as a read of it
     find("lacks_input", NEEDS_SHOWN),
   ]);
-  return { stalled, parked: await failedOnly(get, parked, lacking.total, scope), held, heldUp, outdated, lacking };
+  return { parked: await failedOnly(get, parked, lacking.total, session.scope), outdated, lacking };
 }
 
 /**
@@ -87,23 +105,19 @@ const itemTable = ({ matches, groups = [] }, pattern) =>
 
 /**
  * Loads what slows the workers down.
- * It needs no rates, so it asks for the shortest window, which spares the node a walk through its events.
  * @param {Get} get @param {Session} session @returns {Promise<Trouble>}
  */
 async function loadTrouble(get, session) {
-  const { counts, scope } = session;
-  const hasQueue = !counts?.without.includes("lease");
-  /** @type {Partial<Answer<"listWorkers">>} */
-  const answer = hasQueue ? await get("workers", { pattern: scope, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({})) : {};
-  const { workers = [], time = "", retry_waits: waits = [], retries_unlisted: unlisted = 0 } = answer;
+  const { scope } = session;
+  const answer = await loadWorkers(get, session);
+  const { workers = [], time = "", retry_waits: waits = [], retries_unlisted: unlisted = 0, unserved = [] } = answer;
+  const unservedCount = unserved.length + (answer.unserved_unlisted ?? 0);
   const backingOff = byReason(processesOf(workers).filter((row) => row.backing_off || row.failing_slots));
   const hasWorkers = workers.some((w) => w.waiting > 0 || w.processes?.some((row) => row.process.worker_id));
-  const none = { matches: [], total: 0 };
-  const query = { pattern: scope, status: "looping", limit: NEEDS_SHOWN, count: true };
-  const looping = hasQueue ? await get("search", query).catch(ifNoQueue(none)) : none;
+  const looping = await finder(get, session)("looping", NEEDS_SHOWN, { previews: false });
   /** @type {Answer<"getQueue", "stranded">} */
   const { stranded } = hasWorkers ? await get("queue", { pattern: scope || "**" }).catch(ifNoQueue({})) : {};
-  return { looping, backingOff, waits, stranded: stranded ? [stranded] : [], unlisted, hasWorkers, time };
+  return { looping, backingOff, waits, stranded: stranded ? [stranded] : [], unlisted, unserved, unservedCount, hasWorkers, time };
 }
 
 /** An item is stranded if no running worker has a disk that can hold its files. @param {Stranded[]} rows */
@@ -138,10 +152,10 @@ function needsYou({ stalled, parked, held, heldUp, outdated, lacking }, conflict
   // A trigger has a `cause` while it finds its queue stalled. A schedule is `held_up` while it is due but cannot post.
   const stalls = triggers.data?.triggers.filter((t) => t.cause) ?? [];
   const overdue = triggers.data?.triggers.filter((t) => t.held_up) ?? [];
-  const { backingOff = [], waits = [], stranded = [], unlisted = 0, looping } = trouble.data ?? {};
+  const { backingOff = [], waits = [], stranded = [], unlisted = 0, unservedCount = 0, looping } = trouble.data ?? {};
   const wholeLists = [asks.data?.mine ?? [], stalls, overdue, budgets, notes, backingOff, waits, stranded, quiet, conflicts];
   const pagedCount = [stalled, parked, heldUp, outdated, lacking, looping].reduce((sum, found) => sum + (found?.total ?? 0), 0);
-  const count = wholeLists.flat().length + questionCount + pagedCount;
+  const count = wholeLists.flat().length + questionCount + pagedCount + unservedCount;
   const isLoaded = [questions, asks, trouble, triggers].every(({ data }) => data);
   const body = html`<div class="needs">
     ${show(asks, firstAsks)}
@@ -151,13 +165,14 @@ function needsYou({ stalled, parked, held, heldUp, outdated, lacking }, conflict
       h(QuestionList, { page }),
       page.more > 0 && html`<footer><a href=${href("questions")}>Show all ${countText(questionCount)} questions</a></footer>`,
     ])}
-    ${isLoaded && count + unlisted === 0 && empty("Nothing is stalled, parked, outdated or in conflict.")}
+    ${isLoaded && count + unlisted === 0 && empty(ifLive("Nothing is stalled, parked, outdated or in conflict.", NOT_KNOWN))}
     ${table(notes, (note) => note, [
       ["Status", () => badge("warning"), "status"],
       ["Where", () => html`<a class="key" href=${href("cluster")}>cluster</a>`, "name"],
       ["Details", (note) => note, "text"],
     ])}
     ${show(trouble, (found) => [
+      unservedTable(found, NEEDS_SHOWN),
       roundsTable(found.looping, board),
       linkToAll("looping", found.looping),
       retryTable(found, scope),
@@ -169,16 +184,13 @@ function needsYou({ stalled, parked, held, heldUp, outdated, lacking }, conflict
     ${Object.entries({ held_up: heldUp, stalled, parked }).map(([status, found]) => [itemTable(found, scope), linkToAll(status, found)])}
     ${Object.entries({ outdated, lacks_input: lacking }).map(([status, found]) => [stuckTable(found), linkToAll(status, found)])}
     ${table(quiet.slice(0, NEEDS_SHOWN), (m) => m.key, ITEM_COLUMNS)}
-    ${quiet.length > NEEDS_SHOWN && empty(`Held, below, has ${plural(quiet.length - NEEDS_SHOWN, "more quiet job")}.`)}
+    ${quiet.length > NEEDS_SHOWN && empty(html`<a href=${href("items", { status: "held" })}>The held items have ${plural(quiet.length - NEEDS_SHOWN, "more quiet job")}.</a>`)}
     ${conflictTable(conflicts.slice(0, NEEDS_SHOWN))}
     ${conflicts.length > NEEDS_SHOWN && html`<footer><a href=${href("phases")}>Show all ${number(conflicts.length)} conflicts</a></footer>`}
   </div>`;
-  return card(
-    "Needs you",
-    body,
-    html`<span class="count ${count ? "bad" : "good"}">${number(count)}</span>
-    ${Object.entries({ stalled, parked, outdated }).map(([status, found]) => found.total > 1 && bulkRequeue({ status, pattern: scope }))}`,
-  );
+  const aside = html`${ifLive(html`<span class="count ${count ? "bad" : "good"}">${number(count)}</span>`, UNKNOWN_COUNT)}
+    ${Object.entries({ stalled, parked, outdated }).map(([status, found]) => found.total > 1 && bulkRequeue({ status, pattern: scope }))}`;
+  return drawnFrom([questions, asks, trouble, triggers], card("Needs you", body, aside));
 }
 
 /** @param {Trouble} [trouble] */
@@ -188,9 +200,9 @@ function whyNothingIsHeld(trouble) {
 }
 
 /** @param {Matches} held @param {Trouble} [trouble] */
-const heldItems = (held, trouble) =>
+const runningItems = (held, trouble) =>
   card(
-    "Held",
+    "Running",
     [
       table(
         held.matches,
@@ -209,11 +221,11 @@ const heldItems = (held, trouble) =>
           ["Progress and last line", ({ claim }) => jobNotes(claim), "name reach"],
           ["Action", itemActions, "action"],
         ],
-        html`Nobody holds an item. ${whyNothingIsHeld(trouble)}`,
+        ifLive(html`Nobody holds an item. ${whyNothingIsHeld(trouble)}`, NOT_KNOWN),
       ),
       linkToAll("held", held),
     ],
-    html`<span class="count plain">${number(held.total)}</span><small>Longest first</small>`,
+    html`${ifLive(html`<span class="count plain">${number(held.total)}</span>`, UNKNOWN_COUNT)}<small>Longest first</small>`,
   );
 
 /** @param {Status} status @returns {Column<QueueRow>} */
@@ -305,34 +317,38 @@ const clusterTile = (cluster) =>
   <small>${cluster.leader && `${cluster.leader.name} leads term ${cluster.term} · can lose ${plural(cluster.can_lose, "node")}`}</small>`,
   );
 
+/** The queues that have a rule or items. A board without any shows the queue to begin with. @param {QueueRow[]} rows */
+function queuesInUse(rows) {
+  const used = rows.filter((row) => row.rule || itemCount(row.counts) > 0);
+  return used.length ? used : rows.slice(0, 1);
+}
+
 export function Now() {
   const session = useSession();
   const { counts, scope } = session;
-  const items = useLive((get) => loadItems(get, session), [scope]);
+  const running = useLive((get) => loadRunning(get, session), [scope]);
+  const stopped = useLive((get) => loadStopped(get, session), [scope]);
   const hasPhases = !scope && !counts?.without.includes("phase");
   const phaseChanges = useChanges({ pattern: scope, kind: ["phase_escalate", "phase_resolve", "execution_begin"] });
   /** @type {Loaded<Conflict[]>} */
   const conflicts = useLive(async (get) => (hasPhases ? allPages(get, "phase-conflicts", "conflicts") : []), [hasPhases], {
     on: phaseChanges,
   });
-  const hasQueue = !counts?.without.includes("lease");
+  const hasQueue = hasWorkQueue(session);
   const trouble = useLive((get) => loadTrouble(get, session), [hasQueue, scope], { everyMs: 3000 });
   const triggers = useLive(async (get) => (hasQueue ? get("triggers") : { triggers: [] }), [hasQueue], { everyMs: 3000 });
   const loadedQueues = useQueues();
-  // The first queue is always shown. The others are shown if they have a rule or items.
-  const rows = loadedQueues.data?.filter((row, i) => i === 0 || row.rule || itemCount(row.counts) > 0) ?? [];
-  const overview = html`${pausedQueues(rows)}
-    <div class="tiles">${hasQueue && h(Plots, {})}${timeLeftTile(rows)}${clusterTile(session.cluster)}</div>`;
-  // On a phone the overview would fill the screen, so it comes after "Needs you" there. The order changes in the document and not
-  // only in CSS, so that the keyboard and screen readers follow it.
+  const rows = queuesInUse(loadedQueues.data ?? []);
   useWindowEvent("resize");
-  const isNarrow = matchMedia("(width < 820px)").matches;
+  const shown = matchMedia("(width < 820px)").matches ? RUNNING.shownOnPhone : RUNNING.shown;
+  const items = { data: running.data && stopped.data && { ...running.data, ...stopped.data }, error: stopped.error };
   const needs = show(items, (found) => show(conflicts, (open) => needsYou(found, open, trouble, triggers, budgetsInNeed(rows), session)));
-  const top = [h(Fragment, { key: "overview" }, overview), h(Fragment, { key: "needs" }, needs)];
   return html`
-    ${isNarrow ? top.toReversed() : top}
+    ${pausedQueues(rows)}
+    ${show(running, ({ held }) => hasQueue && h(Steady, { content: runningItems({ ...held, matches: held.matches.slice(0, shown) }, trouble.data) }))}
+    ${drawnFrom([running], needs)}
+    <div class="tiles">${hasQueue && h(Plots, {})}${drawnFrom([loadedQueues], timeLeftTile(rows))}${clusterTile(session.cluster)}</div>
     ${counts && show(loadedQueues, () => queues(rows, counts, session.cluster))}
     ${firstSchedules(triggers.data?.triggers.filter(isSchedule) ?? [])}
-    ${hasQueue && h(CurrentRuns, {})}
-    ${items.data && heldItems(items.data.held, trouble.data)}`;
+    ${hasQueue && h(CurrentRuns, {})}`;
 }

@@ -1,10 +1,11 @@
 // The screen Workers: what each worker holds, has done and has failed, and the processes behind its name.
 import { duration, number, pace, plural } from "../format.js";
-import { useLive, useSession } from "../live.js";
+import { mainQueue, useLive, useSession } from "../live.js";
 import { lastLine } from "../previews.js";
 import { processesOf, processState, processTable } from "../processes.js";
 import { ifNoQueue } from "../queues.js";
 import { href } from "../route.js";
+import { drawnFrom, ifLive } from "../stale.js";
 import { age, badge, card, empty, filters, html, refLink, show, table, tabs } from "../widgets.js";
 
 // The key "" is the default tab, "10 minutes".
@@ -36,7 +37,7 @@ function stateOf({ held, waiting, last_seen = "", processes }, now = "") {
 
 /** @param {string} [pattern] @param {string} [now] @returns {Column<WorkerRow>[]} */
 const columns = (pattern, now) => [
-  ["State", (w) => badge(stateOf(w, now)), "status"],
+  ["State", (w) => ifLive(badge(stateOf(w, now)), badge("unknown")), "status"],
   ["Worker", (w) => html`<b>${w.name}</b><small class="clamp line">${w.last_seen && html`seen ${age(w.last_seen)}`}</small>`, "worker"],
   ["Holds", (w) => html`<a href=${href("items", { pattern, holder: w.name, status: "held" })}>${number(w.held)}</a>`, "number"],
   ["Rate", (w) => pace(w.per_second), "number"],
@@ -53,7 +54,7 @@ function processCard(workers) {
 }
 
 export function Workers() {
-  const { params, scope } = useSession();
+  const { params, scope, counts } = useSession();
   const { pattern = scope, window = "" } = params;
   /** @type {Loaded<Answer<"listWorkers", "total" | "workers"> & Partial<Answer<"listWorkers">>>} */
   const loaded = useLive(
@@ -62,7 +63,7 @@ export function Workers() {
     { everyMs: 3000 },
   );
   return html`
-    ${filters([["pattern", "Key pattern", scope ?? "claims/*"]])}
+    ${filters([["pattern", "Key pattern", mainQueue({ counts, scope })]])}
     ${tabs("window", Object.keys(WINDOWS_MS), window, "10 minutes")}
     ${show(loaded, ({ from, time, total, workers }) =>
       card(
@@ -79,5 +80,5 @@ export function Workers() {
         from && time && html`<small>Done and failed in the last ${duration(Date.parse(time) - Date.parse(from))}</small>`,
       ),
     )}
-    ${processCard(loaded.data?.workers ?? [])}`;
+    ${drawnFrom([loaded], processCard(loaded.data?.workers ?? []))}`;
 }
