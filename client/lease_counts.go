@@ -53,8 +53,9 @@ func (l *Lease) refuseBudgetedTotals(totals map[string]float64) (refusal error) 
 	if len(totals) == 0 || l.stepsInPlay.Load() == 0 {
 		return nil
 	}
-	for _, name := range l.budgetedCounts(totals) {
-		if total, given := totals[name]; given {
+	budgeted := l.budgetedCounts(totals)
+	for _, name := range slices.Sorted(maps.Keys(totals)) {
+		if total := totals[name]; boardpb.HasCount(budgeted, name) {
 			refusal = cmp.Or(l.Add(name, total), badCounts(fmt.Sprintf("use Lease.Add(%q, amount)", name),
 				"%s has a budget, so a job cannot set its total inside a step or after a skipped one; %v was added to it instead", name, total))
 		}

@@ -53,7 +53,7 @@ func TestABudgetedTotalInsideAStepIsChargedAndFailsItsCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		_, err := b.Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_QueueSet{
-			QueueSet: &boardpb.QueueSet{Pattern: "jobs/*", Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(9.0)}}}}})
+			QueueSet: &boardpb.QueueSet{Pattern: "jobs/*", Budgets: []*boardpb.QueueBudget{{Name: "USD", Limit: new(9.0)}}}}}) // in any letter case
 		b.wantError(err, nil)
 		var ran []string
 		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, stepsOf(&ran, func(l *client.Lease, _ string) (string, error) {

@@ -9,7 +9,8 @@ import (
 
 // SetQueue changes the rule of a pattern: it pauses or resumes its items, limits how many run at once or start
 // within a time, gives them budgets or fair turns, or says that more of them are coming. What op leaves out stays as it is.
-// Result.Tally.Changed is 0 if the rule was like that already.
+// Result.Tally.Changed is 0 if the rule was like that already. op.ResetBudgets sets sums to 0. To change a rule only if nobody else has,
+// set op.IfVersion to the Version of its row from [Board.Rules].
 //
 // The caller must be an orchestrator or an operator. Only an operator changes a budget that an operator has set, or its estimate.
 func (w writes) SetQueue(ctx context.Context, op *boardpb.QueueSet) (*boardpb.Result, error) {

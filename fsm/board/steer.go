@@ -24,7 +24,7 @@ var (
 	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil },
 		usesLevel5: func(o *boardpb.EditItems) bool { return attachesProgram(o.GetAttachments()) }, usesLevel7: (*boardpb.EditItems).GetAccept})
 	queueSetOp = newOp(operation[*boardpb.QueueSet]{level: state.Level3, role: queueAdmins, surface: leaseSurface, flags: says,
-		usesLevel5: setsLevel5Rule, usesLevel6: setsEstimate, check: checkQueueSet, recall: recallTally,
+		usesLevel5: setsLevel5Rule, usesLevel6: setsEstimate, usesLevel7: resetsOrChecksVersion, check: checkQueueSet, recall: recallTally,
 		reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
 )
 
@@ -156,6 +156,26 @@ func setsLevel5Rule(o *boardpb.QueueSet) bool {
 
 func setsEstimate(o *boardpb.QueueSet) bool { return len(o.GetPerJob()) > 0 }
 
+func resetsOrChecksVersion(o *boardpb.QueueSet) bool {
+	return o != nil && (len(o.ResetBudgets) > 0 || o.IfVersion != nil)
+}
+
+func checkResets(budgets []*boardpb.QueueBudget) *boardpb.Result {
+	if len(budgets) > boardpb.MaxBudgets {
+		return bad(budgettext.FieldReset, "%d budgets; a rule has at most %d", len(budgets), boardpb.MaxBudgets)
+	}
+	for _, b := range budgets {
+		why := state.CheckCount(&boardpb.Count{Name: b.GetName()})
+		if why == "" && b.Limit != nil {
+			why = "a reset takes no amount"
+		}
+		if why != "" {
+			return bad(budgettext.FieldReset, "%+q: %s; %s", clip(b.GetName()), why, budgettext.ResetExample)
+		}
+	}
+	return nil
+}
+
 func checkEstimates(estimates []*boardpb.Count) *boardpb.Result {
 	if len(estimates) > 2*boardpb.MaxBudgets { // twice the limit, so that one command can remove all and add as many
 		return bad(budgettext.FieldPerJob, "%d estimates; a rule has at most %d", len(estimates), boardpb.MaxBudgets)
@@ -175,10 +195,11 @@ func checkEstimates(estimates []*boardpb.Count) *boardpb.Result {
 func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
 	setsState := o.Paused != nil || o.Open != nil
 	setsLimit := o.MaxRunning != nil || o.Rate != nil || setsLevel5Rule(o)
+	changesBudget := setsEstimate(o) || len(o.ResetBudgets) > 0
 	switch _, r := parsePattern("pattern", o.Pattern); {
 	case r != nil:
 		return r
-	case !setsState && !setsLimit && !setsEstimate(o):
+	case !setsState && !setsLimit && !changesBudget:
 		return bad("rule", "name a change: paused, max_running, rate, open, budget or fair")
 	case o.Rate.GetCount() > state.MaxRate:
 		return bad("rate", "%d grants; give at most %d, or 0 for no limit", o.Rate.Count, state.MaxRate)
@@ -196,7 +217,7 @@ func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
 			return bad("budget", "%+q: %s; %s", clip(b.GetName()), why, budgettext.Example)
 		}
 	}
-	return firstBad(checkEstimates(o.PerJob), checkText("reason", o.Reason, state.MaxText))
+	return firstBad(checkEstimates(o.PerJob), checkResets(o.ResetBudgets), checkText("reason", o.Reason, state.MaxText))
 }
 
 func checkTimeLimit(ms int64) *boardpb.Result {

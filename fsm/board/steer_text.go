@@ -18,6 +18,8 @@ const (
 	fieldPoster = "poster" // forbidden: somebody else posted the item
 	// FieldRules is the case of too_large in which a board has no room for another queue rule.
 	FieldRules = "rules"
+	// FieldRuleVersion is the case of wrong_state in which a queue rule is not at the version that the caller named.
+	FieldRuleVersion = "rule_version"
 	// FieldItem is the case of not_found in which no item was posted under the key.
 	FieldItem = "item"
 )
@@ -52,6 +54,13 @@ func explainSteering(r *boardpb.Result) (message, hint string) {
 	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == budgettext.FieldPerJob:
 		return "an estimate per job needs a budget of the same name, which the rule of " + r.Key + " does not have",
 			"set both together, such as the budget usd=50 and the estimate usd=1; {queue-list} shows the budgets"
+	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == budgettext.FieldReset:
+		return "the rule of " + r.Key + " has no budget with the name and window to reset",
+			"name it with its window, such as usd/d for usd=200/d; {queue-list} shows the budgets"
+	case r.Field == FieldRuleVersion && r.Version == 0:
+		return "the rule of " + r.Key + " was removed after you read it", "look at the rules again: {queue-list $key}"
+	case r.Field == FieldRuleVersion:
+		return fmt.Sprintf("the rule of %s was set after you read it, and is at version %d", r.Key, r.Version), "look at it again: {queue-list $key}"
 	case r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == fieldPoster:
 		return fmt.Sprintf("%s was posted by %s; only its poster, an orchestrator or an operator may change it", r.Key, r.Holder), "ask one of them"
 	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == fieldCycle:

@@ -19,6 +19,7 @@ var (
 		check: checkTriggerAdd, recall: recallTally,
 		usesLevel5: func(o *boardpb.TriggerAdd) bool { return o.GetEvent() == stalledEvent || o.GetStalledForMs() != 0 },
 		usesLevel6: isSchedule,
+		usesLevel7: func(o *boardpb.TriggerAdd) bool { return o != nil && o.IfVersion != nil },
 		reach: func(o *boardpb.TriggerAdd) Reach {
 			switch {
 			case o.SwitchesSchedule():
@@ -38,7 +39,9 @@ const (
 	FieldTrigger      = "trigger" // exists, not_found, too_large, forbidden, wrong_state, wrong_mode: Result.Key is the trigger's name
 	fieldTriggerPost  = "post"    // wrong_mode: no leased namespace has all the keys that the trigger would post
 	fieldTriggerAsker = "asker"   // bad_request: a trigger on questions has a pattern of keys, not of agents' names
-	fieldOwed         = "owed"    // timeout: triggers have yet to post items of the pattern
+
+	FieldScheduleVersion = "schedule_version" // wrong_state: the schedule is not at the version that the caller named
+	fieldOwed            = "owed"             // timeout: triggers have yet to post items of the pattern
 )
 
 const (
@@ -84,6 +87,8 @@ func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
 	switch why := state.CheckItemPrefix(ItemPrefix(o.Post)); {
 	case o.SwitchesSchedule():
 		return checkTriggerName(o.Name)
+	case o.IfVersion != nil:
+		return bad("if_version", "give it only to pause or resume a schedule")
 	case why != "":
 		return bad("post", "%+q cannot begin a key, as claims/verify/ does: %s", clip(o.Post), why)
 	case o.Event < 0 || o.Event > scheduleEvent:
@@ -164,6 +169,8 @@ func explainTrigger(r *boardpb.Result) (message, hint string) {
 	case r.Field == fieldTriggerAsker:
 		return "the pattern of a trigger on questions matches the name of the agent that asks, and " + r.Key + " names keys",
 			"give * for every question to a person, or the event write for what is written to those keys"
+	case r.Field == FieldScheduleVersion:
+		return fmt.Sprintf("the schedule %s was changed after you read it, and is at version %d", r.Key, r.Version), "look at it again: {trigger-list}"
 	case r.Field != FieldTrigger:
 		return "", ""
 	}

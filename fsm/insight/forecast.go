@@ -21,10 +21,10 @@ const (
 	longestMs                 = 100 * 366 * 24 * 3_600_000 // an estimate stops here, so that it fits into a time.Duration
 )
 
-// These are the values of Forecast.Unknown, which says why a forecast has no TimeLeftMs.
+// These are the values of Forecast.Unknown, which says why a forecast has no TimeLeftMs. If a rule stops the items, it is
+// boardpb.FieldPaused or boardpb.FieldBudget instead.
 const (
 	UnknownEmpty      = "empty"
-	UnknownPaused     = "paused"
 	UnknownBlocked    = "blocked"
 	UnknownNoProgress = "no_progress"
 )
@@ -36,7 +36,9 @@ type Forecast struct {
 	PerSecond  float64
 	TimeLeftMs int64
 	Unknown    string
-	Rule       string // the pattern of the queue rule that pauses the items, or whose limit decides the time
+	Partly     bool   // a rule stops only some of the items that wait
+	Rule       string // the pattern of the queue rule that stops the items, or whose limit decides the time
+	HeldBack   string // what in that rule does so: boardpb.FieldPaused, FieldBudget or FieldRateLimit
 	Open       bool   // a queue rule says that more items may come
 }
 
@@ -139,8 +141,9 @@ func (p *pace) forecast(nowMs int64) Forecast {
 	switch {
 	case f.Left == 0:
 		f.Unknown = UnknownEmpty
-	case bound.paused:
-		f.Unknown, f.Rule = UnknownPaused, bound.rule
+	case bound.stops:
+		f.Unknown, f.Partly = bound.heldBack, bound.partly
+		f.Rule, f.HeldBack = bound.rule, bound.heldBack
 	case f.Left == counts.Blocked:
 		f.Unknown = UnknownBlocked
 	// A queue is not stuck if it only waits for a used-up rate limit or budget to allow the next claim.
@@ -152,7 +155,7 @@ func (p *pace) forecast(nowMs int64) Forecast {
 			ms = max(ms, 1000*float64(f.Left)/f.PerSecond)
 		}
 		if bound.ms > ms {
-			ms, f.Rule = bound.ms, bound.rule
+			ms, f.Rule, f.HeldBack = bound.ms, bound.rule, bound.heldBack
 		}
 		f.TimeLeftMs = int64(min(math.Ceil(ms), longestMs))
 	}

@@ -12,32 +12,62 @@ import (
 // ruleBound is the least time that the pauses, rate limits and budgets of a queue impose on its items, however fast the
 // workers are.
 type ruleBound struct {
-	rule   string
-	paused bool
-	ms     float64 // the time until that rule lets the last waiting item be claimed
-	usedUp bool    // a rate limit or budget allows no claim now, which explains idle workers
+	rule     string
+	heldBack string  // as Forecast.HeldBack
+	stops    bool    // the rule allows no claim until somebody changes it
+	partly   bool    // no such rule governs some of the waiting items
+	ms       float64 // the time until that rule lets the last waiting item be claimed
+	usedUp   bool    // a rate limit or budget allows no claim now, which explains idle workers
 }
 
 // ruleBound finds the rule that holds the selected items back longest. counts are those of the selection, and nowT is the
 // board time.
 func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound ruleBound) {
+	if bound = s.stoppingRule(counts); bound.stops {
+		return bound
+	}
 	for _, r := range s.b.RuleStates() {
-		canDelay := r.Paused || r.Rate != nil || len(r.Budgets) > 0
+		canDelay := !r.Stops() && (r.Rate != nil || len(r.Budgets) > 0)
 		if !canDelay || !r.Matcher.Overlaps(s.pattern) {
 			continue
 		}
 		// Each waiting item still needs one grant, which is a successful claim.
 		grants := waiting(s.countUnder(r.Matcher, counts))
-		switch {
-		case r.Stops() && (grants > 0 || r.Matcher.Covers(s.pattern)):
-			return ruleBound{rule: r.Pattern, paused: true}
-		case grants == 0:
+		if grants == 0 {
 			continue
 		}
-		bound.usedUp = bound.usedUp || timeOfStart(r, 1, nowT) > 0
-		if ms := timeOfStart(r, grants, nowT); ms > bound.ms {
-			bound.rule, bound.ms = r.Pattern, ms
+		firstMs, _ := timeOfStart(r, 1, nowT)
+		bound.usedUp = bound.usedUp || firstMs > 0
+		if ms, heldBack := timeOfStart(r, grants, nowT); ms > bound.ms {
+			bound.rule, bound.heldBack, bound.ms = r.Pattern, heldBack, ms
 		}
+	}
+	return bound
+}
+
+// stoppingRule finds the rule whose pause or spent budget stops most of the selected items, if there is one.
+func (s selection) stoppingRule(counts *boardpb.NamespaceCounts) (bound ruleBound) {
+	var stopping []state.Pattern
+	var most uint64
+	for _, r := range s.b.RuleStates() {
+		if !r.Stops() || !r.Matcher.Overlaps(s.pattern) {
+			continue
+		}
+		stopped := waiting(s.countUnder(r.Matcher, counts))
+		if stopped == 0 && !r.Matcher.Covers(s.pattern) {
+			continue
+		}
+		stopping = append(stopping, r.Matcher)
+		if stopped > most || !bound.stops {
+			bound, most = ruleBound{rule: r.Pattern, heldBack: r.Hold(1, 0).Why, stops: true}, stopped
+		}
+	}
+	bound.partly = bound.stops && most < waiting(counts)
+	if bound.partly && len(stopping) > 1 { // together, the rules may stop all
+		isFree := func(key string) bool {
+			return s.pattern.Match(key) && !slices.ContainsFunc(stopping, func(rule state.Pattern) bool { return rule.Match(key) })
+		}
+		bound.partly = waiting(s.b.CountStatuses(s.prefix, isFree)) > 0
 	}
 	return bound
 }
@@ -54,8 +84,8 @@ func (s selection) countUnder(rule state.Pattern, all *boardpb.NamespaceCounts) 
 }
 
 // timeOfStart is how long the budgets and the rate limit of a rule delay the n-th grant from now, if jobs cost as much as
-// recent ones.
-func timeOfStart(r state.RuleState, n uint64, nowT int64) (ms float64) {
+// recent ones. heldBack says which of the two delays it longer.
+func timeOfStart(r state.RuleState, n uint64, nowT int64) (ms float64, heldBack string) {
 	for _, s := range r.Budgets {
 		// Each time that the n-1 earlier jobs use up the budget, the n-th waits for one more period of PerMs.
 		if cost := cmp.Or(s.MeanCost(), s.PerJob); cost > 0 && !s.Stops() {
@@ -67,9 +97,11 @@ func timeOfStart(r state.RuleState, n uint64, nowT int64) (ms float64) {
 		ms += float64(max(0, h.Until-nowT))
 	}
 	if r.Rate != nil {
-		ms = max(ms, timeOfGrant(r.QueueRule, n, nowT))
+		if byRate := timeOfGrant(r.QueueRule, n, nowT); byRate > ms {
+			return byRate, boardpb.FieldRateLimit
+		}
 	}
-	return ms
+	return ms, boardpb.FieldBudget
 }
 
 // timeOfGrant is how long a rate limit delays the n-th grant from now. Think of the limit as Rate.Count places, each of which

@@ -7889,7 +7889,10 @@ type QueueSet struct {
 	Budgets []*QueueBudget `protobuf:"bytes,8,rep,name=budgets,proto3" json:"budgets,omitempty"` // each sets or removes the one with its name and window; of two alike, the later counts
 	// Each sets Spending.per_job in all the rule's budgets of its name, after the changes above, and is refused if there
 	// is none. The value 0 removes an estimate. Of two alike, the later counts (feature level 6).
-	PerJob        []*Count `protobuf:"bytes,9,rep,name=per_job,json=perJob,proto3" json:"per_job,omitempty"`
+	PerJob []*Count `protobuf:"bytes,9,rep,name=per_job,json=perJob,proto3" json:"per_job,omitempty"`
+	// Feature level 7.
+	ResetBudgets  []*QueueBudget `protobuf:"bytes,10,rep,name=reset_budgets,json=resetBudgets,proto3" json:"reset_budgets,omitempty"` // each has no limit, and sets the sum of the budget with its name and window to 0, after the changes above
+	IfVersion     *uint64        `protobuf:"varint,11,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`   // refused as wrong_state unless the rule has this version; 0: the pattern has no rule
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7987,6 +7990,20 @@ func (x *QueueSet) GetPerJob() []*Count {
 	return nil
 }
 
+func (x *QueueSet) GetResetBudgets() []*QueueBudget {
+	if x != nil {
+		return x.ResetBudgets
+	}
+	return nil
+}
+
+func (x *QueueSet) GetIfVersion() uint64 {
+	if x != nil && x.IfVersion != nil {
+		return *x.IfVersion
+	}
+	return 0
+}
+
 // Rate allows count grants within any per_ms of board time.
 type Rate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8054,8 +8071,9 @@ type QueueRule struct {
 	WallMs     int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	Grants     []*Grants              `protobuf:"bytes,10,rep,name=grants,proto3" json:"grants,omitempty"` // those that count against the rate, oldest first
 	// Feature level 5.
-	Fair          bool        `protobuf:"varint,11,opt,name=fair,proto3" json:"fair,omitempty"`      // groups take turns; a group is the first key segment after the pattern's fixed prefix
-	Budgets       []*Spending `protobuf:"bytes,12,rep,name=budgets,proto3" json:"budgets,omitempty"` // at most 8, by name and window
+	Fair          bool        `protobuf:"varint,11,opt,name=fair,proto3" json:"fair,omitempty"`                   // groups take turns; a group is the first key segment after the pattern's fixed prefix
+	Budgets       []*Spending `protobuf:"bytes,12,rep,name=budgets,proto3" json:"budgets,omitempty"`              // at most 8, by name and window
+	SetRev        uint64      `protobuf:"varint,13,opt,name=set_rev,json=setRev,proto3" json:"set_rev,omitempty"` // of the last QueueSet that changed it; its version comes from this (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8174,6 +8192,13 @@ func (x *QueueRule) GetBudgets() []*Spending {
 	return nil
 }
 
+func (x *QueueRule) GetSetRev() uint64 {
+	if x != nil {
+		return x.SetRev
+	}
+	return 0
+}
+
 // QueueBudget stops the grants of a rule once its attempts have reported so much of a count.
 //
 // A report has the totals of an attempt. While a key has a budget for a count, that total only rises: a report of
@@ -8184,6 +8209,9 @@ func (x *QueueRule) GetBudgets() []*Spending {
 // The sum begins at 0 when the budget is first set, and a new limit keeps it. While it is at or above the limit, nothing
 // is granted (the field budget). Below it, a grant waits only while other leases run under the rule and are expected
 // to spend the rest, or while a budget without an estimate is still learning the price (the field budget_reserved).
+//
+// From feature level 7 on, the letter case of a name does not matter, and a QueueSet that removes a budget and adds one
+// of the same name changes its window: the new one takes over the sum.
 type QueueBudget struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                 // of the count
@@ -8249,7 +8277,7 @@ type Spending struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Budget      *QueueBudget           `protobuf:"bytes,1,opt,name=budget,proto3" json:"budget,omitempty"`
 	ByOperator  bool                   `protobuf:"varint,2,opt,name=by_operator,json=byOperator,proto3" json:"by_operator,omitempty"`      // an operator set it, so nobody else may change or remove it
-	SinceWallMs int64                  `protobuf:"varint,3,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // when it was first set
+	SinceWallMs int64                  `protobuf:"varint,3,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // when it was first set, or last reset
 	Spent       []*Spent               `protobuf:"bytes,4,rep,name=spent,proto3" json:"spent,omitempty"`                                   // oldest first; without a window there is at most one
 	Unreported  uint64                 `protobuf:"varint,5,opt,name=unreported,proto3" json:"unreported,omitempty"`                        // jobs that completed without this count, where a batch is one job, plus unreported_lost
 	// These estimate what the running attempts will still spend.
@@ -8648,6 +8676,7 @@ type TriggerAdd struct {
 	MaxDepth      uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`               // a deeper item is posted as parked; 0: 8, at most 1,000
 	StalledForMs  int64                  `protobuf:"varint,7,opt,name=stalled_for_ms,json=stalledForMs,proto3" json:"stalled_for_ms,omitempty"` // for the event stalled: 1 second to 366 days; 0: 15 minutes, or what the same trigger has (feature level 5)
 	Schedule      *Schedule              `protobuf:"bytes,8,opt,name=schedule,proto3" json:"schedule,omitempty"`                                // for the event schedule (feature level 6)
+	IfVersion     *uint64                `protobuf:"varint,9,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`      // only to pause or resume: refused as wrong_state unless the schedule has this version (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8736,6 +8765,13 @@ func (x *TriggerAdd) GetSchedule() *Schedule {
 		return x.Schedule
 	}
 	return nil
+}
+
+func (x *TriggerAdd) GetIfVersion() uint64 {
+	if x != nil && x.IfVersion != nil {
+		return *x.IfVersion
+	}
+	return 0
 }
 
 // TriggerRemove ends a trigger. Its items stay, and events that it has matched already still get theirs.
@@ -19113,7 +19149,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys\"8\n" +
 	"\tGroupTurn\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
-	"\tsince_pos\x18\x02 \x01(\x04R\bsincePos\"\xfb\x02\n" +
+	"\tsince_pos\x18\x02 \x01(\x04R\bsincePos\"\xf4\x03\n" +
 	"\bQueueSet\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\x06paused\x18\x02 \x01(\bH\x00R\x06paused\x88\x01\x01\x12$\n" +
@@ -19124,14 +19160,19 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x17\n" +
 	"\x04fair\x18\a \x01(\bH\x03R\x04fair\x88\x01\x01\x129\n" +
 	"\abudgets\x18\b \x03(\v2\x1f.raftboard.board.v1.QueueBudgetR\abudgets\x122\n" +
-	"\aper_job\x18\t \x03(\v2\x19.raftboard.board.v1.CountR\x06perJobB\t\n" +
+	"\aper_job\x18\t \x03(\v2\x19.raftboard.board.v1.CountR\x06perJob\x12D\n" +
+	"\rreset_budgets\x18\n" +
+	" \x03(\v2\x1f.raftboard.board.v1.QueueBudgetR\fresetBudgets\x12\"\n" +
+	"\n" +
+	"if_version\x18\v \x01(\x04H\x04R\tifVersion\x88\x01\x01B\t\n" +
 	"\a_pausedB\x0e\n" +
 	"\f_max_runningB\a\n" +
 	"\x05_openB\a\n" +
-	"\x05_fair\"3\n" +
+	"\x05_fairB\r\n" +
+	"\v_if_version\"3\n" +
 	"\x04Rate\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x15\n" +
-	"\x06per_ms\x18\x02 \x01(\x03R\x05perMs\"\x87\x03\n" +
+	"\x06per_ms\x18\x02 \x01(\x03R\x05perMs\"\xa0\x03\n" +
 	"\tQueueRule\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x1f\n" +
@@ -19146,7 +19187,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06grants\x18\n" +
 	" \x03(\v2\x1a.raftboard.board.v1.GrantsR\x06grants\x12\x12\n" +
 	"\x04fair\x18\v \x01(\bR\x04fair\x126\n" +
-	"\abudgets\x18\f \x03(\v2\x1c.raftboard.board.v1.SpendingR\abudgets\"]\n" +
+	"\abudgets\x18\f \x03(\v2\x1c.raftboard.board.v1.SpendingR\abudgets\x12\x17\n" +
+	"\aset_rev\x18\r \x01(\x04R\x06setRev\"]\n" +
 	"\vQueueBudget\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\x05limit\x18\x02 \x01(\x01H\x00R\x05limit\x88\x01\x01\x12\x15\n" +
@@ -19193,7 +19235,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"result_ref\x18\x03 \x01(\tR\tresultRef\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12\x10\n" +
 	"\x03rev\x18\x05 \x01(\x04R\x03rev\x12\x1b\n" +
-	"\tinput_ref\x18\x06 \x01(\tR\binputRef\"\x95\x02\n" +
+	"\tinput_ref\x18\x06 \x01(\tR\binputRef\"\xc8\x02\n" +
 	"\n" +
 	"TriggerAdd\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
@@ -19203,7 +19245,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bexisting\x18\x05 \x01(\bR\bexisting\x12\x1b\n" +
 	"\tmax_depth\x18\x06 \x01(\rR\bmaxDepth\x12$\n" +
 	"\x0estalled_for_ms\x18\a \x01(\x03R\fstalledForMs\x128\n" +
-	"\bschedule\x18\b \x01(\v2\x1c.raftboard.board.v1.ScheduleR\bschedule\"#\n" +
+	"\bschedule\x18\b \x01(\v2\x1c.raftboard.board.v1.ScheduleR\bschedule\x12\"\n" +
+	"\n" +
+	"if_version\x18\t \x01(\x04H\x00R\tifVersion\x88\x01\x01B\r\n" +
+	"\v_if_version\"#\n" +
 	"\rTriggerRemove\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\xf0\x04\n" +
 	"\aTrigger\x12\x12\n" +
@@ -20982,166 +21027,167 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	81,  // 153: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
 	83,  // 154: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
 	200, // 155: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	81,  // 156: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	86,  // 157: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	84,  // 158: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	83,  // 159: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	85,  // 160: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 161: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	201, // 162: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 163: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	91,  // 164: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	201, // 165: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	202, // 166: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	92,  // 167: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	90,  // 168: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	196, // 169: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	124, // 170: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	44,  // 171: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	98,  // 172: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	99,  // 173: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	100, // 174: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	44,  // 175: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	100, // 176: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 177: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 178: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	99,  // 179: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	100, // 180: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 181: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	112, // 182: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	203, // 183: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 184: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	44,  // 185: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	196, // 186: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	117, // 187: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	120, // 188: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	125, // 189: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	115, // 190: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 191: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 192: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 193: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	121, // 194: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	87,  // 195: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	124, // 196: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	204, // 197: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	123, // 198: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 199: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	125, // 200: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	16,  // 201: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	127, // 202: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 203: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 204: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	129, // 205: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	195, // 206: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	58,  // 207: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	59,  // 208: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	180, // 209: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	94,  // 210: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 211: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 212: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 213: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 214: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 215: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 216: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	135, // 217: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	134, // 218: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	19,  // 219: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	72,  // 220: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	139, // 221: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	142, // 222: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	141, // 223: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	17,  // 224: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	22,  // 225: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	121, // 226: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	147, // 227: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 228: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 229: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	162, // 230: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	121, // 231: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	145, // 232: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	129, // 233: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	149, // 234: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	146, // 235: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 236: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	147, // 237: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	148, // 238: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	129, // 239: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 240: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	87,  // 241: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	96,  // 242: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	196, // 243: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	120, // 244: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	119, // 245: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	205, // 246: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 247: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 248: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	136, // 249: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	113, // 250: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	137, // 251: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	206, // 252: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	109, // 253: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	110, // 254: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 255: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 256: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	157, // 257: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	151, // 258: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	114, // 259: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	122, // 260: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	130, // 261: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	132, // 262: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	133, // 263: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	156, // 264: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	161, // 265: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	155, // 266: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	115, // 267: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	116, // 268: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	118, // 269: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	138, // 270: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	160, // 271: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	39,  // 272: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	109, // 273: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	110, // 274: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	111, // 275: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	154, // 276: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	153, // 277: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	109, // 278: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	152, // 279: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	131, // 280: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	207, // 281: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	208, // 282: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	209, // 283: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	210, // 284: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	211, // 285: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	212, // 286: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	159, // 287: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	114, // 288: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	140, // 289: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	82,  // 290: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	143, // 291: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	144, // 292: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	90,  // 293: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	93,  // 294: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	213, // 295: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	214, // 296: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	215, // 297: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	216, // 298: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	217, // 299: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	218, // 300: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	219, // 301: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	126, // 302: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	128, // 303: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	79,  // 304: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	220, // 305: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	221, // 306: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	222, // 307: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	223, // 308: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	22,  // 309: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	136, // 310: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	311, // [311:311] is the sub-list for method output_type
-	311, // [311:311] is the sub-list for method input_type
-	311, // [311:311] is the sub-list for extension type_name
-	311, // [311:311] is the sub-list for extension extendee
-	0,   // [0:311] is the sub-list for field type_name
+	83,  // 156: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
+	81,  // 157: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	86,  // 158: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	84,  // 159: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	83,  // 160: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	85,  // 161: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 162: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	201, // 163: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 164: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	91,  // 165: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	201, // 166: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	202, // 167: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	92,  // 168: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	90,  // 169: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	196, // 170: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	124, // 171: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	44,  // 172: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	98,  // 173: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	99,  // 174: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	100, // 175: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	44,  // 176: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	100, // 177: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 178: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 179: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	99,  // 180: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	100, // 181: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 182: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	112, // 183: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	203, // 184: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 185: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	44,  // 186: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	196, // 187: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	117, // 188: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	120, // 189: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	125, // 190: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	115, // 191: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 192: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 193: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 194: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	121, // 195: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	87,  // 196: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	124, // 197: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	204, // 198: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	123, // 199: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 200: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	125, // 201: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	16,  // 202: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	127, // 203: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 204: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 205: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	129, // 206: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	195, // 207: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	58,  // 208: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	59,  // 209: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	180, // 210: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	94,  // 211: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 212: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 213: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 214: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 215: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 216: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 217: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	135, // 218: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	134, // 219: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	19,  // 220: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	72,  // 221: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	139, // 222: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	142, // 223: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	141, // 224: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	17,  // 225: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	22,  // 226: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	121, // 227: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	147, // 228: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 229: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 230: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	162, // 231: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	121, // 232: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	145, // 233: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	129, // 234: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	149, // 235: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	146, // 236: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 237: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	147, // 238: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	148, // 239: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	129, // 240: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 241: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	87,  // 242: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	96,  // 243: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	196, // 244: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	120, // 245: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	119, // 246: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	205, // 247: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 248: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 249: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	136, // 250: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	113, // 251: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	137, // 252: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	206, // 253: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	109, // 254: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	110, // 255: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 256: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 257: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	157, // 258: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	151, // 259: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	114, // 260: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	122, // 261: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	130, // 262: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	132, // 263: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	133, // 264: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	156, // 265: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	161, // 266: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	155, // 267: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	115, // 268: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	116, // 269: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	118, // 270: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	138, // 271: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	160, // 272: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	39,  // 273: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	109, // 274: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	110, // 275: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	111, // 276: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	154, // 277: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	153, // 278: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	109, // 279: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	152, // 280: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	131, // 281: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	207, // 282: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	208, // 283: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	209, // 284: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	210, // 285: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	211, // 286: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	212, // 287: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	159, // 288: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	114, // 289: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	140, // 290: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	82,  // 291: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	143, // 292: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	144, // 293: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	90,  // 294: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	93,  // 295: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	213, // 296: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	214, // 297: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	215, // 298: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	216, // 299: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	217, // 300: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	218, // 301: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	219, // 302: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	126, // 303: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	128, // 304: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	79,  // 305: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	220, // 306: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	221, // 307: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	222, // 308: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	223, // 309: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	22,  // 310: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	136, // 311: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	312, // [312:312] is the sub-list for method output_type
+	312, // [312:312] is the sub-list for method input_type
+	312, // [312:312] is the sub-list for extension type_name
+	312, // [312:312] is the sub-list for extension extendee
+	0,   // [0:312] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -21292,6 +21338,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[62].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[65].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[70].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[76].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[83].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[84].OneofWrappers = []any{}

@@ -112,6 +112,7 @@ type ScheduleProgress struct {
 	NoRoom        bool                   `protobuf:"varint,5,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`                        // the item that is due did not fit
 	ChangedRev    uint64                 `protobuf:"varint,6,opt,name=changed_rev,json=changedRev,proto3" json:"changed_rev,omitempty"`            // of the commit that added it, changed it or posted its newest item
 	LastPostedPos uint64                 `protobuf:"varint,7,opt,name=last_posted_pos,json=lastPostedPos,proto3" json:"last_posted_pos,omitempty"` // tells that item from a later one under its key (feature level 7)
+	SetRev        uint64                 `protobuf:"varint,8,opt,name=set_rev,json=setRev,proto3" json:"set_rev,omitempty"`                        // of the last TriggerAdd that changed it; its version comes from this (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -191,6 +192,13 @@ func (x *ScheduleProgress) GetChangedRev() uint64 {
 func (x *ScheduleProgress) GetLastPostedPos() uint64 {
 	if x != nil {
 		return x.LastPostedPos
+	}
+	return 0
+}
+
+func (x *ScheduleProgress) GetSetRev() uint64 {
+	if x != nil {
+		return x.SetRev
 	}
 	return 0
 }
@@ -352,7 +360,7 @@ const file_fsm_pb_schedules_proto_rawDesc = "" +
 	"\bevery_ms\x18\x03 \x01(\x03R\aeveryMs\x12\x14\n" +
 	"\x05value\x18\x04 \x01(\fR\x05value\x12\x1b\n" +
 	"\x06paused\x18\x05 \x01(\bH\x00R\x06paused\x88\x01\x01B\t\n" +
-	"\a_paused\"\xfc\x01\n" +
+	"\a_paused\"\x95\x02\n" +
 	"\x10ScheduleProgress\x12\x17\n" +
 	"\amark_ms\x18\x01 \x01(\x03R\x06markMs\x123\n" +
 	"\x06posted\x18\x02 \x03(\v2\x1b.raftboard.board.v1.DueSpanR\x06posted\x12\x1b\n" +
@@ -361,7 +369,8 @@ const file_fsm_pb_schedules_proto_rawDesc = "" +
 	"\ano_room\x18\x05 \x01(\bR\x06noRoom\x12\x1f\n" +
 	"\vchanged_rev\x18\x06 \x01(\x04R\n" +
 	"changedRev\x12&\n" +
-	"\x0flast_posted_pos\x18\a \x01(\x04R\rlastPostedPos\"=\n" +
+	"\x0flast_posted_pos\x18\a \x01(\x04R\rlastPostedPos\x12\x17\n" +
+	"\aset_rev\x18\b \x01(\x04R\x06setRev\"=\n" +
 	"\aDueSpan\x12\x19\n" +
 	"\bfirst_ms\x18\x01 \x01(\x03R\afirstMs\x12\x17\n" +
 	"\alast_ms\x18\x02 \x01(\x03R\x06lastMs\"\xc4\x01\n" +

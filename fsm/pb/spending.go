@@ -1,6 +1,10 @@
 package boardpb
 
-import "math"
+import (
+	"math"
+	"slices"
+	"strings"
+)
 
 // Why a budget holds items back, in Result.Field.
 const (
@@ -11,6 +15,14 @@ const (
 
 // MaxBudgets is how many budgets a queue rule can have.
 const MaxBudgets = 8
+
+// IsSameCount tells whether two names mean the same count to a budget. Otherwise a budget for USD would not limit jobs that report usd.
+func IsSameCount(a, b string) bool { return strings.EqualFold(a, b) }
+
+// HasCount tells whether one of the names of some budgets means the count with this name.
+func HasCount(budgets []string, name string) bool {
+	return slices.ContainsFunc(budgets, func(budget string) bool { return IsSameCount(budget, name) })
+}
 
 // Sum is what counts against the budget now: Reported plus Estimated.
 func (s *Spending) Sum() float64 {

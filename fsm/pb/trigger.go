@@ -24,6 +24,9 @@ func (o *TriggerAdd) SwitchesSchedule() bool {
 	return setsNoTimes && setsNoItem
 }
 
+// Version changes whenever somebody replaces, changes, pauses or resumes a schedule, and not when it posts an item.
+func (t *Trigger) Version() uint64 { return max(t.GetRev(), t.GetProgress().GetSetRev()) }
+
 // WaitsFor tells whether l, the item under the key LastItem or nil, holds up the schedule. A later item under that key does not.
 func (p *ScheduleProgress) WaitsFor(l *Lease) bool {
 	return l.Pending() && (p.LastPostedPos == 0 || p.LastPostedPos == l.PostedPos)

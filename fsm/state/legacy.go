@@ -54,3 +54,6 @@ func ChildrenStayUnlinked(in leveled) bool { return !in.AtLevel(Level7) }
 
 // PurgesKeepChildrenOfPurged tells whether a purge keeps an item for the sake of another that the same purge removes later.
 func PurgesKeepChildrenOfPurged(in leveled) bool { return !in.AtLevel(Level7) }
+
+// BudgetsMindCase tells whether a budget for USD ignores what jobs report as usd.
+func BudgetsMindCase(in leveled) bool { return !in.AtLevel(Level7) }

@@ -252,6 +252,8 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Lineage":          15,
 	"PatternRun":       6,
 	"Previous":         16,
+	"QueueRule":        13,
+	"QueueSet":         10,
 	"RetryItems":       5,
 	"Loop":             21,
 	"Retries":          10,
@@ -259,6 +261,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"SnapshotRecord":   95,
 	"Spending":         16,
 	"Tally":            19,
+	"TriggerAdd":       9,
 	"WaitFor":          8,
 }
 

@@ -29,8 +29,8 @@ func (e *encoder) rule(board string, v *boardpb.QueueRule) Sum {
 		e.i64(g.TMs)
 		e.u64(uint64(g.Count))
 	}
-	if v.Fair || len(v.Budgets) > 0 { // older records keep their digests
-		e.message(&boardpb.QueueRule{Fair: v.Fair, Budgets: v.Budgets}, nil)
+	if v.Fair || len(v.Budgets) > 0 || v.SetRev > 0 { // older records keep their digests
+		e.message(&boardpb.QueueRule{Fair: v.Fair, Budgets: v.Budgets, SetRev: v.SetRev}, nil)
 	}
 	return e.sum()
 }
@@ -38,8 +38,22 @@ func (e *encoder) rule(board string, v *boardpb.QueueRule) Sum {
 // CloneRule copies a rule. The copy shares the rate, the grants and the budgets with r, because nobody changes those in place.
 func CloneRule(r *boardpb.QueueRule) *boardpb.QueueRule {
 	return &boardpb.QueueRule{Pattern: r.Pattern, Paused: r.Paused, MaxRunning: r.MaxRunning, Rate: r.Rate, Open: r.Open,
-		Finishing: r.Finishing, Author: r.Author, Reason: r.Reason, WallMs: r.WallMs, Grants: r.Grants, Fair: r.Fair, Budgets: r.Budgets}
+		Finishing: r.Finishing, Author: r.Author, Reason: r.Reason, WallMs: r.WallMs, Grants: r.Grants, Fair: r.Fair, Budgets: r.Budgets,
+		SetRev: r.SetRev}
 }
+
+// RuleVersion changes whenever somebody changes the rule, and never by grants or spending. r may be nil, which has the version 0.
+// So has a rule that only waits for the last item of a finished queue, because that rule vanishes by itself.
+func RuleVersion(r *boardpb.QueueRule) uint64 {
+	if r == nil || !hasSettings(r) {
+		return 0
+	}
+	return max(r.SetRev, 1) // a rule from before feature level 7 has no SetRev
+}
+
+// NextSetRev is the version of a rule or a schedule that this commit changes. It is the commit's rev, so that it differs from that
+// of a removed one with the same name. But a fork can have records from later revs than its own.
+func (x *Txn) NextSetRev(old uint64) uint64 { return max(x.Rev(), old+1) }
 
 // ruleIndex is what a board derives for one rule.
 type ruleIndex struct {
@@ -248,10 +262,12 @@ func (x *Txn) PutRule(r *boardpb.QueueRule) {
 	}
 }
 
-func hasEffect(r *boardpb.QueueRule) bool {
+func hasEffect(r *boardpb.QueueRule) bool { return hasSettings(r) || r.Finishing }
+
+func hasSettings(r *boardpb.QueueRule) bool {
 	limitsGrants := r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
 	changesGrants := r.Paused || limitsGrants || r.Fair
-	return changesGrants || r.Open || r.Finishing
+	return changesGrants || r.Open
 }
 
 // AddsRule tells whether this Txn makes a rule, which governs grants only from the next commit on.

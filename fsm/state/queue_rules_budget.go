@@ -17,6 +17,21 @@ import (
 // When Spending.Ended reaches recentEnded, it and EndedCost are halved, so that older attempts weigh less in the mean cost.
 const recentEnded = 2 * boardpb.PricedJobs
 
+// isSameCount tells whether a budget takes two names for the same count.
+func (x *Txn) isSameCount(a, b string) bool {
+	return a == b || !BudgetsMindCase(x) && boardpb.IsSameCount(a, b)
+}
+
+// totalFor adds up what an attempt's totals have for the budgets of a name, in any spelling.
+func (x *Txn) totalFor(totals []*boardpb.Count, name string) (total float64) {
+	for _, c := range totals {
+		if x.isSameCount(c.Name, name) {
+			total += c.Value
+		}
+	}
+	return total
+}
+
 func (x *Txn) hasBudget(r *ruleIndex) bool { return len(x.Rule(r.pattern.text).GetBudgets()) > 0 }
 
 // HasBudgets tells whether a board exists and has a rule with a budget.
@@ -69,7 +84,7 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 		return before
 	}
 	x.changeBudgets(key, func(_ string, s *boardpb.Spending) {
-		if s.Budget.Name != c.Name {
+		if !x.isSameCount(s.Budget.Name, c.Name) {
 			return
 		}
 		// A planted bug is one that fault tests switch on, to prove that they find it. With this one, a new leader counts from zero.
@@ -89,7 +104,7 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 
 // underBudgetNamed tells whether a rule of a key has a budget with this name.
 func (x *Txn) underBudgetNamed(key, name string) bool {
-	hasName := func(s *boardpb.Spending) bool { return s.Budget.Name == name }
+	hasName := func(s *boardpb.Spending) bool { return x.isSameCount(s.Budget.Name, name) }
 	return slices.ContainsFunc(x.b.rulesOf(key), func(r *ruleIndex) bool {
 		return slices.ContainsFunc(x.Rule(r.pattern.text).GetBudgets(), hasName)
 	})
@@ -163,11 +178,10 @@ func (x *Txn) LendBudget(key string) {
 // addEndedAttempt does the work of endSpending for one budget.
 func (x *Txn) addEndedAttempt(s *boardpb.Spending, a *endedAttempt) {
 	cost := 0.0
-	i := slices.Index(a.names, s.Budget.Name)
-	itemHasCount := i >= 0
+	itemHasCount := slices.ContainsFunc(a.names, func(name string) bool { return x.isSameCount(name, s.Budget.Name) })
 	switch {
 	case itemHasCount && a.reported:
-		cost = a.totals[i].Value
+		cost = x.totalFor(a.totals, s.Budget.Name)
 	case itemHasCount && x.reusesWork(a.held): // an earlier attempt has reported what that work cost
 		return
 	// The job has completed without a report. That counts only once for a batch, whose first item may report for all.

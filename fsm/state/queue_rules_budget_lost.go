@@ -55,15 +55,19 @@ func (x *Txn) onlyLands(held *boardpb.Lease) bool {
 // hasReported tells whether an attempt has reported a count, even as 0.
 func (x *Txn) hasReported(key string, generation uint64, name string) bool {
 	item := x.ItemCounts(key)
-	if i := slices.Index(item.GetNames(), name); i >= 0 {
-		for _, a := range item.Attempts {
-			if a.Generation == generation && i < len(a.Values) {
-				return a.Values[i] > 0 || a.ReportedZeros&(1<<i) != 0
+	isListed := false
+	for _, a := range item.GetAttempts() {
+		for i, total := range a.Values {
+			if a.Generation != generation || !x.isSameCount(item.Names[i], name) {
+				continue
 			}
+			if total > 0 || a.ReportedZeros&(1<<i) != 0 {
+				return true
+			}
+			isListed = true
 		}
 	}
-	counts := x.UnlistedAttempt(key, generation).GetUnlisted().GetCounts()
-	return slices.ContainsFunc(counts, func(c *boardpb.Count) bool { return c.Name == name && c.Value > 0 })
+	return !isListed && x.totalFor(x.UnlistedAttempt(key, generation).GetUnlisted().GetCounts(), name) > 0
 }
 
 // batchHasReported tells whether the first item of an attempt's batch has reported a count. That item may report for all.
@@ -77,10 +81,7 @@ func (x *Txn) reportedTotal(key string, generation uint64, name string) float64 
 	if unlisted := x.UnlistedAttempt(key, generation); unlisted != nil {
 		totals = unlisted.Unlisted.Counts
 	}
-	if i := slices.IndexFunc(totals, func(c *boardpb.Count) bool { return c.Name == name }); i >= 0 {
-		return totals[i].Value
-	}
-	return 0
+	return x.totalFor(totals, name)
 }
 
 // lostRecord returns a copy of the record of an attempt's charges, or a new one without any.
@@ -164,7 +165,7 @@ func (x *Txn) ReplaceEstimates(o *boardpb.AttemptReport) {
 		return
 	}
 	reports := func(name string) bool {
-		return slices.ContainsFunc(o.Counts, func(c *boardpb.Count) bool { return c.Name == name })
+		return slices.ContainsFunc(o.Counts, func(c *boardpb.Count) bool { return x.isSameCount(c.Name, name) })
 	}
 	id := logID(o.Key, o.Generation)
 	if v, _ := lookup(x, logTable, id+lostSuffix); v != nil {

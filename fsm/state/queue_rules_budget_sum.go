@@ -58,6 +58,23 @@ func currentPart(s *boardpb.Spending, t int64) (part *boardpb.Spent) {
 	return part
 }
 
+// MoveToWindow makes the sum of a budget fit the window that it has just been given. Each part keeps the time of its last report, so
+// an amount may count for too long, but never too briefly. What was reported before the new window is dropped.
+// A late report no longer lowers an earlier estimate, because the record of that charge names the old window.
+func (x *Txn) MoveToWindow(s *boardpb.Spending) {
+	parts := s.Spent
+	s.Spent = nil
+	for _, old := range parts {
+		if per := s.Budget.PerMs; per > 0 && x.T() >= old.TMs+per {
+			continue
+		}
+		part := currentPart(s, old.TMs)
+		part.Units, part.Nanos = exactAmount{int64(old.Units), int64(old.Nanos)}.addedTo(part.Units, part.Nanos)
+		estimated := exactAmount{int64(old.EstimatedUnits), int64(old.EstimatedNanos)}
+		part.EstimatedUnits, part.EstimatedNanos = estimated.addedTo(part.EstimatedUnits, part.EstimatedNanos)
+	}
+}
+
 func addRise(s *boardpb.Spending, t int64, from, to float64) {
 	part := currentPart(s, t)
 	part.Units, part.Nanos = amountBetween(from, to).addedTo(part.Units, part.Nanos)

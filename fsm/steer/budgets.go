@@ -15,14 +15,74 @@ func compareBudgets(a, b *boardpb.QueueBudget) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.PerMs, b.PerMs))
 }
 
-// setBudgets applies budgets to the copy of a rule, and returns a phrase for each change. A budget without a limit removes the
-// existing budget with the same name and time window. Only an operator may change a budget that an operator has set.
-func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueBudget) (changes []string, refusal *boardpb.Result) {
-	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
+// findBudget searches the sorted budgets of a rule for the one with the name and window of b.
+func findBudget(budgets []*boardpb.Spending, b *boardpb.QueueBudget) (at int, found bool) {
+	return slices.BinarySearchFunc(budgets, b, func(s *boardpb.Spending, b *boardpb.QueueBudget) int { return compareBudgets(s.Budget, b) })
+}
+
+// refuseOperatorsBudget returns a refusal if an operator has set the budget, and the caller is none.
+func refuseOperatorsBudget(x *state.Txn, rule *boardpb.QueueRule, s *boardpb.Spending) *boardpb.Result {
+	if s.ByOperator && !state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: rule.Pattern, Field: boardpb.FieldBudget}
+	}
+	return nil
+}
+
+// respelled returns a copy of op in which each name of a count has the letter case that the rule has for it, or else that of its first
+// mention. So USD=20 changes the budget usd, and does not add an empty one.
+func respelled(rule *boardpb.QueueRule, op *boardpb.QueueSet) *boardpb.QueueSet {
+	var known []string
+	for _, s := range rule.Budgets {
+		known = append(known, s.Budget.Name)
+	}
+	spell := func(name string) string {
+		i := slices.IndexFunc(known, func(other string) bool { return boardpb.IsSameCount(name, other) })
+		// A rule from before feature level 7 may have both spellings, and each must stay within reach.
+		if i < 0 || slices.Contains(known, name) {
+			known = append(known, name)
+			return name
+		}
+		return known[i]
+	}
+	op = proto.CloneOf(op)
+	for _, b := range slices.Concat(op.Budgets, op.ResetBudgets) {
+		b.Name = spell(b.Name)
+	}
+	for _, e := range op.PerJob {
+		e.Name = spell(e.Name)
+	}
+	return op
+}
+
+// changeBudgets applies all that op says about budgets to the copy of a rule, and returns a phrase for each change.
+func changeBudgets(x *state.Txn, rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []string, refusal *boardpb.Result) {
+	if !state.BudgetsMindCase(x) {
+		op = respelled(rule, op)
+	}
+	// The rule shares its list and the budgets in it with the stored rule, so each step below replaces a budget by a changed copy.
 	before := rule.Budgets
 	rule.Budgets = slices.Clone(before)
+	budgets, refusal := setBudgets(x, rule, before, op.Budgets)
+	if refusal != nil {
+		return nil, refusal
+	}
+	if !newWindowsBeginEmpty(x) {
+		carrySums(x, before, rule.Budgets)
+	}
+	estimates, refusal := setEstimates(x, rule, op.PerJob)
+	if refusal != nil {
+		return nil, refusal
+	}
+	resets, refusal := resetBudgets(x, rule, op.ResetBudgets)
+	return slices.Concat(budgets, estimates, resets), refusal
+}
+
+// setBudgets applies budgets to the copy of a rule, and returns a phrase for each change. A budget without a limit removes the
+// existing budget with the same name and time window. Only an operator may change a budget that an operator has set.
+func setBudgets(x *state.Txn, rule *boardpb.QueueRule, before []*boardpb.Spending, budgets []*boardpb.QueueBudget) (changes []string, refusal *boardpb.Result) {
+	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
 	for i, b := range budgets {
-		at, found := slices.BinarySearchFunc(rule.Budgets, b, func(s *boardpb.Spending, b *boardpb.QueueBudget) int { return compareBudgets(s.Budget, b) })
+		at, found := findBudget(rule.Budgets, b)
 		if removesNothing := !found && b.Limit == nil; removesNothing {
 			continue
 		}
@@ -33,12 +93,13 @@ func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueB
 		if !found {
 			rule.Budgets = slices.Insert(rule.Budgets, at, &boardpb.Spending{SinceWallMs: x.Wall(), PerJob: estimateOf(before, b.Name)})
 		}
-		switch s := proto.CloneOf(rule.Budgets[at]); {
+		s := proto.CloneOf(rule.Budgets[at])
+		switch refusal := refuseOperatorsBudget(x, rule, s); {
 		// The budget is set already. If an operator repeats a budget that no operator has set, the default case makes it an operator's.
 		case proto.Equal(s.Budget, b) && (s.ByOperator || !operator):
 			continue
-		case s.ByOperator && !operator:
-			return nil, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: rule.Pattern, Field: boardpb.FieldBudget}
+		case refusal != nil:
+			return nil, refusal
 		case b.Limit == nil:
 			rule.Budgets = slices.Delete(rule.Budgets, at, at+1)
 		default:
@@ -54,6 +115,46 @@ func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueB
 	return changes, nil
 }
 
+// carrySums lets each budget that a command has added take over from one of the same name that it has removed, because such a command
+// only changes a window. Of several removed budgets, the one that leaves the largest sum counts.
+func carrySums(x *state.Txn, before, after []*boardpb.Spending) {
+	for at, added := range after {
+		if _, existed := findBudget(before, added.Budget); existed {
+			continue
+		}
+		for _, old := range before {
+			if _, stays := findBudget(after, old.Budget); stays || !boardpb.IsSameCount(old.Budget.Name, added.Budget.Name) {
+				continue
+			}
+			s := proto.CloneOf(old)
+			s.Budget, s.ByOperator, s.PerJob = added.Budget, added.ByOperator, added.PerJob
+			x.MoveToWindow(s)
+			if s.Sum() >= after[at].Sum() {
+				after[at] = s
+			}
+		}
+	}
+}
+
+// resetBudgets sets the sums of budgets to 0, and returns a phrase for each. They keep what they know of the price of a job.
+func resetBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueBudget) (changes []string, refusal *boardpb.Result) {
+	for _, b := range budgets {
+		at, found := findBudget(rule.Budgets, b)
+		if !found {
+			return nil, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: rule.Pattern, Field: budgettext.FieldReset}
+		}
+		s := proto.CloneOf(rule.Budgets[at])
+		if refusal := refuseOperatorsBudget(x, rule, s); refusal != nil {
+			return nil, refusal
+		}
+		s.Spent, s.SinceWallMs = nil, x.Wall()
+		s.Unreported, s.UnreportedLost, s.FirstLostRev = 0, 0, 0
+		rule.Budgets[at] = s
+		changes = append(changes, "reset "+budgettext.Format(s.Budget))
+	}
+	return changes, nil
+}
+
 // estimateOf returns the estimated cost of one job for the budgets with this name, or 0. They all have the same estimate.
 func estimateOf(budgets []*boardpb.Spending, name string) float64 {
 	for _, s := range budgets {
@@ -64,10 +165,8 @@ func estimateOf(budgets []*boardpb.Spending, name string) float64 {
 	return 0
 }
 
-// setEstimates sets the estimated costs of one job, and returns a phrase for each change. It writes into rule.Budgets, so it must
-// run after setBudgets, which makes a copy of that list.
+// setEstimates sets the estimated costs of one job, and returns a phrase for each change.
 func setEstimates(x *state.Txn, rule *boardpb.QueueRule, estimates []*boardpb.Count) (changes []string, refusal *boardpb.Result) {
-	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
 	for i, e := range estimates {
 		overridden := slices.ContainsFunc(estimates[i+1:], func(later *boardpb.Count) bool { return later.Name == e.Name })
 		if overridden || estimateOf(rule.Budgets, e.Name) == e.Value {
@@ -78,8 +177,8 @@ func setEstimates(x *state.Txn, rule *boardpb.QueueRule, estimates []*boardpb.Co
 			if s.Budget.Name != e.Name {
 				continue
 			}
-			if s.ByOperator && !operator {
-				return nil, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: rule.Pattern, Field: boardpb.FieldBudget}
+			if refusal := refuseOperatorsBudget(x, rule, s); refusal != nil {
+				return nil, refusal
 			}
 			found = true
 			rule.Budgets[at] = proto.CloneOf(s)

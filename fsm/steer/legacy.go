@@ -10,3 +10,6 @@ func retryIsNarrowerThanUnpark(x *state.Txn) bool { return !x.AtLevel(state.Leve
 
 // retryLeavesParents tells whether a retry with dependents only names the jobs that have waited for a result, instead of redoing them.
 func retryLeavesParents(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
+
+// newWindowsBeginEmpty tells whether a budget loses its sum when a command replaces it by one with another window.
+func newWindowsBeginEmpty(x *state.Txn) bool { return !x.AtLevel(state.Level7) }

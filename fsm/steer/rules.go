@@ -15,6 +15,10 @@ import (
 func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 	p, _ := state.ParsePattern(op.Pattern) // checked before
 	old := x.Rule(op.Pattern)
+	version := state.RuleVersion(old)
+	if op.IfVersion != nil && *op.IfVersion != version {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: op.Pattern, Field: board.FieldRuleVersion, Version: version}
+	}
 	// Only a new rule needs a namespace, so that a rule which has outlived its namespace can still be lifted.
 	if old == nil {
 		if _, r := board.LeasedSpaces(x, p); r != nil {
@@ -23,21 +27,20 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		old = &boardpb.QueueRule{Pattern: op.Pattern}
 	}
 	rule := state.CloneRule(old)
-	budgets, refusal := setBudgets(x, rule, op.Budgets)
+	budgets, refusal := changeBudgets(x, rule, op)
 	if refusal != nil {
 		return refusal
 	}
-	estimates, refusal := setEstimates(x, rule, op.PerJob)
-	if refusal != nil {
-		return refusal
-	}
-	changes := slices.Concat(applyChanges(rule, op), budgets, estimates)
+	changes := slices.Concat(applyChanges(rule, op), budgets)
 	if len(changes) > 0 {
 		if x.Rule(op.Pattern) == nil && x.RuleCount() >= state.MaxRules {
 			return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: op.Pattern, Field: board.FieldRules, Got: uint64(x.RuleCount()), Limit: state.MaxRules}
 		}
 		if !old.Paused || !rule.Paused { // for as long as a pause lasts, the rule says who began it and why
 			rule.Author, rule.Reason, rule.WallMs = board.Caller(x), op.Reason, x.Wall()
+		}
+		if x.AtLevel(state.Level7) {
+			rule.SetRev = x.NextSetRev(version)
 		}
 		x.PutRule(rule)
 		// An item of this queue may be a feeder: it sets off a trigger that posts items which others wait for. Those waits depend

@@ -485,6 +485,7 @@ type TriggerRow struct {
 	Next          []string `protobuf:"bytes,5,rep,name=next,proto3" json:"next,omitempty"`                                             // its next three times, in RFC 3339 with the offset of its zone; none while it is paused
 	HeldUp        string   `protobuf:"bytes,6,opt,name=held_up,json=heldUp,proto3" json:"held_up,omitempty"`                           // why a due time has no item yet: last_item, full or unreadable
 	HeldUpSinceMs int64    `protobuf:"varint,7,opt,name=held_up_since_ms,json=heldUpSinceMs,proto3" json:"held_up_since_ms,omitempty"` // the oldest such time
+	Version       uint64   `protobuf:"varint,8,opt,name=version,proto3" json:"version,omitempty"`                                      // for TriggerAdd.if_version; only a TriggerAdd changes it; 0 below feature level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -568,6 +569,13 @@ func (x *TriggerRow) GetHeldUpSinceMs() int64 {
 	return 0
 }
 
+func (x *TriggerRow) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
 var File_transport_pb_blackboard_proto protoreflect.FileDescriptor
 
 const file_transport_pb_blackboard_proto_rawDesc = "" +
@@ -611,7 +619,7 @@ const file_transport_pb_blackboard_proto_rawDesc = "" +
 	"\x05entry\x18\x0e \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\"\x0f\n" +
 	"\rTriggersQuery\"F\n" +
 	"\x0eTriggersAnswer\x124\n" +
-	"\btriggers\x18\x01 \x03(\v2\x18.raftboard.v1.TriggerRowR\btriggers\"\xe7\x01\n" +
+	"\btriggers\x18\x01 \x03(\v2\x18.raftboard.v1.TriggerRowR\btriggers\"\x81\x02\n" +
 	"\n" +
 	"TriggerRow\x125\n" +
 	"\atrigger\x18\x01 \x01(\v2\x1b.raftboard.board.v1.TriggerR\atrigger\x12\x18\n" +
@@ -620,7 +628,8 @@ const file_transport_pb_blackboard_proto_rawDesc = "" +
 	"\awarning\x18\x04 \x01(\tR\awarning\x12\x12\n" +
 	"\x04next\x18\x05 \x03(\tR\x04next\x12\x17\n" +
 	"\aheld_up\x18\x06 \x01(\tR\x06heldUp\x12'\n" +
-	"\x10held_up_since_ms\x18\a \x01(\x03R\rheldUpSinceMsB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\x10held_up_since_ms\x18\a \x01(\x03R\rheldUpSinceMs\x12\x18\n" +
+	"\aversion\x18\b \x01(\x04R\aversionB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_blackboard_proto_rawDescOnce sync.Once

@@ -2020,6 +2020,7 @@ func (x *RulesQuery) GetPattern() string {
 type RulesAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rules         []*RuleRow             `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
+	Versioned     bool                   `protobuf:"varint,2,opt,name=versioned,proto3" json:"versioned,omitempty"` // the cluster is at feature level 7, so QueueSet.if_version and reset_budgets work
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2061,6 +2062,13 @@ func (x *RulesAnswer) GetRules() []*RuleRow {
 	return nil
 }
 
+func (x *RulesAnswer) GetVersioned() bool {
+	if x != nil {
+		return x.Versioned
+	}
+	return false
+}
+
 type RuleRow struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Rule         *pb.QueueRule          `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`     // without its grants
@@ -2071,6 +2079,7 @@ type RuleRow struct {
 	Warning      string                 `protobuf:"bytes,6,opt,name=warning,proto3" json:"warning,omitempty"`                                // it can hold up the notices of a trigger on stalls
 	// The unspent budgets of a rule that also governs keys outside the reader's scope. Each has only its name, per_job and the reader's lenders.
 	SharedBudgets []*pb.Spending `protobuf:"bytes,7,rep,name=shared_budgets,json=sharedBudgets,proto3" json:"shared_budgets,omitempty"`
+	Version       uint64         `protobuf:"varint,8,opt,name=version,proto3" json:"version,omitempty"` // for QueueSet.if_version; only a QueueSet changes it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2152,6 +2161,13 @@ func (x *RuleRow) GetSharedBudgets() []*pb.Spending {
 		return x.SharedBudgets
 	}
 	return nil
+}
+
+func (x *RuleRow) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
 }
 
 // EndingsQuery asks which leases the caller's loops have lost. It takes at most 256 loops.
@@ -3906,9 +3922,11 @@ type Forecast struct {
 	Left          uint64                 `protobuf:"varint,2,opt,name=left,proto3" json:"left,omitempty"`                                 // ready, delayed, blocked and held items
 	PerSecond     float64                `protobuf:"fixed64,3,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"`     // items that were done or parked lately
 	TimeLeftMs    int64                  `protobuf:"varint,4,opt,name=time_left_ms,json=timeLeftMs,proto3" json:"time_left_ms,omitempty"` // 0 if unknown is set
-	Unknown       string                 `protobuf:"bytes,5,opt,name=unknown,proto3" json:"unknown,omitempty"`                            // why there is no estimate: empty, paused, blocked or no_progress
-	Rule          string                 `protobuf:"bytes,6,opt,name=rule,proto3" json:"rule,omitempty"`                                  // the rule that pauses the items, or whose rate decides the time
+	Unknown       string                 `protobuf:"bytes,5,opt,name=unknown,proto3" json:"unknown,omitempty"`                            // why there is no estimate: empty, paused, budget (it is spent), blocked or no_progress
+	Rule          string                 `protobuf:"bytes,6,opt,name=rule,proto3" json:"rule,omitempty"`                                  // the rule that stops the items, or whose limit decides the time
 	Open          bool                   `protobuf:"varint,7,opt,name=open,proto3" json:"open,omitempty"`                                 // a rule says that more items are coming
+	HeldBack      string                 `protobuf:"bytes,8,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`          // what in that rule does so: paused, budget or rate_limit
+	Partly        bool                   `protobuf:"varint,9,opt,name=partly,proto3" json:"partly,omitempty"`                             // with the unknown paused or budget: no rule stops some of the items that wait
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3988,6 +4006,20 @@ func (x *Forecast) GetRule() string {
 func (x *Forecast) GetOpen() bool {
 	if x != nil {
 		return x.Open
+	}
+	return false
+}
+
+func (x *Forecast) GetHeldBack() string {
+	if x != nil {
+		return x.HeldBack
+	}
+	return ""
+}
+
+func (x *Forecast) GetPartly() bool {
+	if x != nil {
+		return x.Partly
 	}
 	return false
 }
@@ -14057,9 +14089,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"under_item\x18\x02 \x01(\tR\tunderItem\"&\n" +
 	"\n" +
 	"RulesQuery\x12\x18\n" +
-	"\apattern\x18\x01 \x01(\tR\apattern\":\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\"X\n" +
 	"\vRulesAnswer\x12+\n" +
-	"\x05rules\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\"\xb6\x02\n" +
+	"\x05rules\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\x12\x1c\n" +
+	"\tversioned\x18\x02 \x01(\bR\tversioned\"\xd0\x02\n" +
 	"\aRuleRow\x121\n" +
 	"\x04rule\x18\x01 \x01(\v2\x1d.raftboard.board.v1.QueueRuleR\x04rule\x12;\n" +
 	"\x06counts\x18\x02 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x18\n" +
@@ -14068,7 +14101,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"holds_back\x18\x05 \x01(\tR\tholdsBack\x12\x18\n" +
 	"\awarning\x18\x06 \x01(\tR\awarning\x12C\n" +
-	"\x0eshared_budgets\x18\a \x03(\v2\x1c.raftboard.board.v1.SpendingR\rsharedBudgets\"$\n" +
+	"\x0eshared_budgets\x18\a \x03(\v2\x1c.raftboard.board.v1.SpendingR\rsharedBudgets\x12\x18\n" +
+	"\aversion\x18\b \x01(\x04R\aversion\"$\n" +
 	"\fEndingsQuery\x12\x14\n" +
 	"\x05loops\x18\x01 \x03(\tR\x05loops\"@\n" +
 	"\rEndingsAnswer\x12/\n" +
@@ -14218,7 +14252,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\awaiting\x18\b \x01(\x04R\awaiting\x12\x12\n" +
 	"\x04held\x18\t \x01(\x04R\x04held\"@\n" +
 	"\x0eForecastAnswer\x12.\n" +
-	"\x06queues\x18\x01 \x03(\v2\x16.raftboard.v1.ForecastR\x06queues\"\xbb\x01\n" +
+	"\x06queues\x18\x01 \x03(\v2\x16.raftboard.v1.ForecastR\x06queues\"\xf0\x01\n" +
 	"\bForecast\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
 	"\x04left\x18\x02 \x01(\x04R\x04left\x12\x1d\n" +
@@ -14228,7 +14262,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"timeLeftMs\x12\x18\n" +
 	"\aunknown\x18\x05 \x01(\tR\aunknown\x12\x12\n" +
 	"\x04rule\x18\x06 \x01(\tR\x04rule\x12\x12\n" +
-	"\x04open\x18\a \x01(\bR\x04open\"\"\n" +
+	"\x04open\x18\a \x01(\bR\x04open\x12\x1b\n" +
+	"\theld_back\x18\b \x01(\tR\bheldBack\x12\x16\n" +
+	"\x06partly\x18\t \x01(\bR\x06partly\"\"\n" +
 	"\n" +
 	"DesksQuery\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\"7\n" +

@@ -25,6 +25,9 @@ def test_a_spent_budget_stops_the_queue_until_it_is_raised(board, caplog):
     assert "has spent its budget usd=0.5" in caplog.text
     [rule] = board.limit_queue("claims/*", budget="usd=2, tokens=none/m", fair=False)
     assert (rule.fair, rule.holds_back, [budget.spent for budget in rule.budgets]) == (False, "", [0.75])
+    with pytest.raises(Error, match="after you read it"):
+        board.limit_queue("claims/*", reset="usd", if_version=0)
+    assert board.limit_queue("claims/*", reset="usd", if_version=rule.version)[0].budgets[0].spent == 0
     assert board.limit_queue("claims/*", budget={"usd": None}) == []
 
 
@@ -60,7 +63,7 @@ def test_a_budgeted_total_inside_a_step_is_charged_and_fails_its_call(board):
         with pytest.raises(ValueError, match=r"1 was added to it instead: write lease.add\(usd="):
             lease.progress(usd=1)
 
-    board.limit_queue("claims/*", budget="usd=50")
+    board.limit_queue("claims/*", budget="USD=50")  # in any letter case
     board.post("claims/a", 1)
     board.work("claims/*", lambda lease: [lease.step(name, pay, lease) for name in "abc"], until_empty=True)
     assert board.rules()[0].budgets[0].spent == 3

@@ -551,7 +551,9 @@ export type Forecast = {
   pattern: string;
   left: number;
   per_second: number;
+  held_back?: string;
   open?: boolean;
+  partly?: boolean;
   rule?: string;
   time_left_ms?: number;
   unknown?: string;
@@ -1477,6 +1479,7 @@ export type Rule = {
   reason?: string;
   recent_grants?: number;
   shared_budgets?: SharedBudget[];
+  version?: number;
   warning?: string;
 };
 
@@ -1715,6 +1718,7 @@ export type Trigger = {
   stalled_since?: string;
   tz?: string;
   value?: unknown;
+  version?: number;
   warning?: string;
 };
 
@@ -2636,6 +2640,7 @@ export interface Answers {
   listQueueRules: {
     rev: number;
     rules: Rule[];
+    versioned?: boolean;
   };
   /** POST /v1/boards/{board}/queues */
   setQueueRule: {

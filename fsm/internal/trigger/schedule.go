@@ -66,6 +66,8 @@ func switchSchedule(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 		return board.Admit(x.Cluster(), x.Command().Actor, board.Reach{Board: x.BoardName(), Whole: true})
 	case t.Event != onSchedule:
 		return refuse(boardpb.Code_CODE_WRONG_MODE, o.Name)
+	case o.IfVersion != nil && *o.IfVersion != t.Version():
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: board.FieldScheduleVersion, Key: o.Name, Version: t.Version()}
 	}
 	return putSchedule(x, proto.CloneOf(t), o.Schedule.Paused)
 }
@@ -82,8 +84,11 @@ func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result
 		beginNow(x, p)
 	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: t.Post + "*", Tally: &boardpb.Tally{}}
-	if !proto.Equal(t, x.Trigger(t.Name)) {
+	if old := x.Trigger(t.Name); !proto.Equal(t, old) {
 		t.Progress.ChangedRev = x.Rev()
+		if old != nil && x.AtLevel(state.Level7) {
+			t.Progress.SetRev = x.NextSetRev(old.Version())
+		}
 		r.Tally.Changed = 1
 		x.PutTrigger(t)
 		emit(x, boardpb.Kind_KIND_TRIGGER_ADD, t)

@@ -24,9 +24,7 @@ func Parse(text string) (budgets []*boardpb.QueueBudget, err error) {
 			*b.Limit, err = strconv.ParseFloat(amount, 64)
 		}
 		if slides && err == nil {
-			var per time.Duration
-			_, per, err = units.ParseRate("1/" + window)
-			b.PerMs = per.Milliseconds()
+			b.PerMs, err = parseWindow(window)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%.80q is not a budget%s; %s", one, commaNote(text, one), Example)
@@ -34,6 +32,33 @@ func Parse(text string) (budgets []*boardpb.QueueBudget, err error) {
 		budgets = append(budgets, b)
 	}
 	return budgets, nil
+}
+
+// FieldReset is the field of a refused reset.
+const FieldReset = "reset"
+
+// ResetExample ends the refusal of a malformed reset.
+const ResetExample = "name the budget without its amount, like usd or usd/d"
+
+// ParseResets reads the names and windows of budgets, such as "usd, tokens/m". The board checks the names.
+func ParseResets(text string) (budgets []*boardpb.QueueBudget, err error) {
+	for one := range strings.SplitSeq(text, ",") {
+		name, window, slides := strings.Cut(one, "/")
+		b := &boardpb.QueueBudget{Name: strings.TrimSpace(name)}
+		if slides {
+			b.PerMs, err = parseWindow(window)
+		}
+		if err != nil || strings.Contains(name, "=") {
+			return nil, fmt.Errorf("%.80q is not a budget to reset; %s", one, ResetExample)
+		}
+		budgets = append(budgets, b)
+	}
+	return budgets, nil
+}
+
+func parseWindow(text string) (ms int64, err error) {
+	_, per, err := units.ParseRate("1/" + text)
+	return per.Milliseconds(), err
 }
 
 // commaNote returns a remark for the error message if a refused part of a list looks like the rest of a number, as the 000 in

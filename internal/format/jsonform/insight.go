@@ -98,7 +98,9 @@ func Forecast(rev uint64, a *wirepb.ForecastAnswer) Object {
 		o := Obj("pattern", f.Pattern, "left", f.Left, "per_second", roundRate(f.PerSecond))
 		o.AddSet("time_left_ms", f.TimeLeftMs)
 		o.AddSet("unknown", f.Unknown)
+		o.AddSet("partly", f.Partly)
 		o.AddSet("rule", f.Rule)
+		o.AddSet("held_back", f.HeldBack)
 		o.AddSet("open", f.Open)
 		return o
 	}))

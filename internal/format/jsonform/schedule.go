@@ -24,6 +24,7 @@ func (o *Object) addSchedule(row *wirepb.TriggerRow) {
 	o.AddSet("every_ms", s.GetEveryMs())
 	o.AddSet("value", Raw(s.GetValue()))
 	o.addNextTimes(row)
+	o.AddSet("version", row.GetVersion())
 	o.AddSet("last_item", row.GetTrigger().GetProgress().GetLastItem())
 	o.AddSet("held_up", row.GetHeldUp())
 	o.AddSet("held_up_since", Time(row.GetHeldUpSinceMs()))

@@ -69,6 +69,7 @@ func Rule(row *wirepb.RuleRow) Object {
 	o.AddSet("holds_back", row.GetHoldsBack())
 	o.Add("author", r.GetAuthor())
 	o.AddSet("reason", r.GetReason())
+	o.AddSet("version", row.GetVersion())
 	o.AddSet("changed_at", Time(r.GetWallMs()))
 	o.AddSet("warning", row.GetWarning())
 	o.AddSet("counts", Counts(row.GetCounts()))

@@ -29,7 +29,7 @@ func insightRoutes() group {
 		"Unserved":       "pattern for? items:int first_key",
 		"WorkerError":    "key time:time ...Preview",
 		"ActivityPoint":  "time:time span_ms:int posted:int done:int failed:int parked:int cancelled:int waiting:int held:int",
-		"Forecast":       "pattern left:int per_second:number time_left_ms?:int unknown? rule? open?:bool",
+		"Forecast":       "pattern left:int per_second:number time_left_ms?:int unknown? partly?:bool rule? held_back? open?:bool",
 	}}
 }
 

@@ -36,7 +36,7 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/items/accept", id: "acceptItems", summary: "Use outdated results as they are, and let items run that lack input",
 			handler: handle(acceptItems), answer: steered},
 		{method: "GET", path: onBoard + "/queues", id: "listQueueRules", summary: "List the rules of queues, with the counts of their items",
-			handler: handle(listRules), answer: "rev:int rules:[Rule]"},
+			handler: handle(listRules), answer: "rev:int rules:[Rule] versioned?:bool"},
 		{method: "POST", path: onBoard + "/queues", id: "setQueueRule", summary: "Pause, resume, limit, open or finish a queue",
 			handler: handle(setRule), answer: "outcome changed:int replayed?:bool rules?:[Rule]"},
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
@@ -50,7 +50,7 @@ func queueRoutes() group {
 			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
 	}, shapes: map[string]string{
 		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason? warning?
-			changed_at?:time counts?:Counts fair?:bool budgets?:[QueueBudget] shared_budgets?:[SharedBudget]`,
+			version?:int changed_at?:time counts?:Counts fair?:bool budgets?:[QueueBudget] shared_budgets?:[SharedBudget]`,
 		"SharedBudget":   "name",
 		"QueueBudget":    "text name limit:number per_ms?:int spent:number reserved:number stops:bool unreported:int by_operator:bool since:time per_job?:number reported?:number estimated?:number unreported_lost?:int",
 		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",

@@ -13,7 +13,9 @@ func listRules(q *request, in *struct {
 	Pattern string `query:"pattern" doc:"Only the rules that overlap this pattern."`
 }) (jsonform.Object, error) {
 	got, read, err := q.board.Rules(q.ctx, in.Pattern, q.readOptions(in.reading))
-	return jsonform.Rules(read.Rev, got.GetRules()), err
+	answer := jsonform.Rules(read.Rev, got.GetRules())
+	answer.AddSet("versioned", got.GetVersioned())
+	return answer, err
 }
 
 func setRule(q *request, in *struct {
@@ -24,13 +26,17 @@ func setRule(q *request, in *struct {
 		Count uint32 `json:"count" required:"true" doc:"0 removes the limit."`
 		Per   int64  `json:"per_ms"`
 	} `json:"rate" doc:"At most count grants within any per_ms."`
-	Budget *string `json:"budget" doc:"Grant nothing once jobs have reported so much of a count, as in usd=50,tokens=90000/m. Other budgets stay, and usd=none removes one."`
+	Budget *string `json:"budget" doc:"Grant nothing once jobs have reported so much of a count, as in usd=50,tokens=90000/m. Other budgets stay, and usd=none removes one with its sum. usd=none,usd=50/d changes a window and keeps the sum."`
 	PerJob *string `json:"per_job" doc:"What one item is expected to cost, as in usd=1. The budgets of that name reserve it for each running item, and charge it for a crash or a time limit without a report. usd=none removes it."`
 	Fair   *bool   `json:"fair" doc:"Groups take turns. A group is the first key segment after the pattern's fixed prefix."`
 	Open   *bool   `json:"open" doc:"More items are coming, so workers keep waiting. false finishes the queue."`
 	Reason string  `json:"reason" doc:"Why the rule is changed."`
+
+	Reset     *string `json:"reset" doc:"The budgets whose sums begin again at 0, by name and window, as in usd,tokens/m. It applies after the other changes."`
+	IfVersion *uint64 `json:"if_version" doc:"Change nothing unless the rule has this version, or with 0 unless the pattern has no rule. Grants and spending do not change a version."`
 }) (jsonform.Object, error) {
-	op := &boardpb.QueueSet{Pattern: in.Pattern, Paused: in.Paused, MaxRunning: in.MaxRunning, Open: in.Open, Fair: in.Fair, Reason: in.Reason}
+	op := &boardpb.QueueSet{Pattern: in.Pattern, Paused: in.Paused, MaxRunning: in.MaxRunning, Open: in.Open, Fair: in.Fair, Reason: in.Reason,
+		IfVersion: in.IfVersion}
 	if in.Budget != nil {
 		var err error
 		if op.Budgets, err = budgettext.Parse(*in.Budget); err != nil {
@@ -41,6 +47,12 @@ func setRule(q *request, in *struct {
 		var err error
 		if op.PerJob, err = budgettext.ParsePerJob(*in.PerJob); err != nil {
 			return nil, badRequest(budgettext.FieldPerJob, "put commas between several estimates", "%v", err)
+		}
+	}
+	if in.Reset != nil {
+		var err error
+		if op.ResetBudgets, err = budgettext.ParseResets(*in.Reset); err != nil {
+			return nil, badRequest(budgettext.FieldReset, "put commas between several budgets", "%v", err)
 		}
 	}
 	if in.Rate != nil {

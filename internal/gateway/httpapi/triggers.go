@@ -17,13 +17,13 @@ func triggerRoutes() group {
 		{method: "DELETE", path: onBoard + "/triggers/{name}", id: "removeTrigger", summary: "Remove a trigger, and keep its items",
 			handler: handle(removeTrigger), answer: "TriggerChange"},
 		{method: "POST", path: onBoard + "/triggers/{name}/pause", id: "pauseSchedule", summary: "Stop a schedule from posting",
-			handler: handle(pauseSchedule), answer: "TriggerChange"},
+			handler: handle(switchSchedule(true)), answer: "TriggerChange"},
 		{method: "POST", path: onBoard + "/triggers/{name}/resume", id: "resumeSchedule", summary: "Let a schedule post again, from its next time on",
-			handler: handle(resumeSchedule), answer: "TriggerChange"},
+			handler: handle(switchSchedule(false)), answer: "TriggerChange"},
 	}, shapes: shapes{
 		"Trigger": "name on event post items max_depth:int author time:time posted:int waiting:int existing?:bool catching_up?:bool removed?:bool " +
 			"stalled_for_ms?:int cause? reason? stalled_since?:time warning? " +
-			"cron? tz? every_ms?:int value?:any next?:[string] paused?:bool paused_by? last_item? held_up? held_up_since?:time",
+			"cron? tz? every_ms?:int value?:any next?:[string] paused?:bool paused_by? version?:int last_item? held_up? held_up_since?:time",
 		"TriggerChange": "outcome rev:int name items changed:bool replayed?:bool next?:[string] paused?:bool paused_by? warning?",
 	}}
 }
@@ -71,14 +71,17 @@ type namedTrigger struct {
 	Name string `path:"name"`
 }
 
-func pauseSchedule(q *request, in *namedTrigger) (jsonform.Object, error) {
-	res, err := q.board.PauseSchedule(q.ctx, in.Name)
-	return q.triggerAnswer(in.Name, res, err)
+type scheduleToSwitch struct {
+	Name      string  `path:"name"`
+	IfVersion *uint64 `json:"if_version" doc:"Change nothing unless the schedule has this version. Posting an item does not change it."`
 }
 
-func resumeSchedule(q *request, in *namedTrigger) (jsonform.Object, error) {
-	res, err := q.board.ResumeSchedule(q.ctx, in.Name)
-	return q.triggerAnswer(in.Name, res, err)
+// switchSchedule returns the handler that pauses a schedule, or the one that resumes it.
+func switchSchedule(paused bool) func(*request, *scheduleToSwitch) (jsonform.Object, error) {
+	return func(q *request, in *scheduleToSwitch) (jsonform.Object, error) {
+		res, err := q.board.AddTrigger(q.ctx, &boardpb.TriggerAdd{Name: in.Name, Schedule: &boardpb.Schedule{Paused: &paused}, IfVersion: in.IfVersion})
+		return q.triggerAnswer(in.Name, res, err)
+	}
 }
 
 func removeTrigger(q *request, in *namedTrigger) (jsonform.Object, error) {

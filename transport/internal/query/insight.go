@@ -102,7 +102,7 @@ func readForecast(b *state.Board, q *wirepb.ForecastQuery, answer *wirepb.ReadRe
 	out := &wirepb.ForecastAnswer{}
 	for _, f := range found {
 		out.Queues = append(out.Queues, &wirepb.Forecast{Pattern: f.Pattern, Left: f.Left, PerSecond: f.PerSecond, TimeLeftMs: f.TimeLeftMs,
-			Unknown: f.Unknown, Rule: f.Rule, Open: f.Open})
+			Unknown: f.Unknown, Partly: f.Partly, Rule: f.Rule, HeldBack: f.HeldBack, Open: f.Open})
 	}
 	answer.Answer = &wirepb.ReadResponse_Forecast{Forecast: out}
 	return nil

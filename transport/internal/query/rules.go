@@ -16,11 +16,13 @@ func ruleRows(b *state.Board, p state.Pattern) (rows []*wirepb.RuleRow) {
 	for _, r := range b.RuleStates() {
 		if b.Scope().Overlaps(r.Matcher) && r.Matcher.Overlaps(p) {
 			rule := state.CloneRule(r.QueueRule)
-			rule.Grants = nil
+			rule.Grants, rule.SetRev = nil, 0
 			// Hold(1, 1) asks whether the rule would refuse one more claim now.
 			row := &wirepb.RuleRow{Rule: rule, Running: uint32(r.Running), RecentGrants: r.RecentGrants(), HoldsBack: r.Hold(1, 1).Why}
 			if !b.Scope().Covers(r.Pattern) {
 				narrowRule(b, r, row)
+			} else if b.AtLevel(state.Level7) {
+				row.Version = state.RuleVersion(r.QueueRule)
 			}
 			// The row gets the first warning that this rule holds up the items of a trigger.
 			b.Triggers(func(t *boardpb.Trigger) bool {
@@ -44,6 +46,6 @@ func readRules(b *state.Board, actor *boardpb.Actor, q *wirepb.RulesQuery, answe
 			row.Counts = board.CountsOf(b, row.Rule.Pattern)
 		}
 	}
-	answer.Answer = &wirepb.ReadResponse_Rules{Rules: &wirepb.RulesAnswer{Rules: rows}}
+	answer.Answer = &wirepb.ReadResponse_Rules{Rules: &wirepb.RulesAnswer{Rules: rows, Versioned: b.AtLevel(state.Level7)}}
 	return nil
 }

@@ -102,7 +102,7 @@ func narrowTrigger(scope *state.KeyScope, row *wirepb.TriggerRow) {
 	if scope.Covers(t.Post + "*") {
 		return
 	}
-	t.Posted, row.Waiting, row.HeldUp, row.HeldUpSinceMs = 0, 0, "", 0
+	t.Posted, row.Waiting, row.HeldUp, row.HeldUpSinceMs, row.Version = 0, 0, "", 0, 0
 	if t.Schedule != nil {
 		t.Schedule.Value = nil // it is the input of the items
 		t.Progress = &boardpb.ScheduleProgress{PausedBy: t.Progress.GetPausedBy()}

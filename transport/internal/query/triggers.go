@@ -35,6 +35,9 @@ func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
 	b.Triggers(func(t *boardpb.Trigger) bool {
 		s := schedule.StatusOf(b, t, time.Now().UnixMilli())
 		byRev[t.Rev] = &wirepb.TriggerRow{Trigger: t, Next: s.Next, HeldUp: s.HeldUp, HeldUpSinceMs: s.HeldUpSinceMs}
+		if t.Schedule != nil && b.AtLevel(state.Level7) {
+			byRev[t.Rev].Version = t.Version()
+		}
 		if owesNotice := t.Stall.GetCause() != "" && !t.Stall.Notified; owesNotice {
 			byRev[t.Rev].Waiting = 1
 		}

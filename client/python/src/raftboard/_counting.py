@@ -57,7 +57,7 @@ def _refuse_budgeted_totals(hold: Hold, totals: Mapping[str, float]) -> None:
     if not totals or not (_is_in_step(hold) or hold.steps.resumed):
         return
     names = _budgeted_names(hold, totals)
-    if budgeted := {name: total for name, total in totals.items() if name in names}:
+    if budgeted := {name: total for name, total in totals.items() if name.lower() in names}:
         add_amounts(hold, budgeted)
         name, total = next(iter(budgeted.items()))
         rule = f"{name} has a budget, so a job cannot set its total inside a step or after a skipped one"
@@ -77,7 +77,7 @@ def _budgeted_names(hold: Hold, totals: Mapping[str, float]) -> frozenset[str]:
         async with asyncio.timeout(BUDGET_PATIENCE):
             rules = (await hold.session.send(get("queues", pattern=hold.grant["key"])))["rules"]
         budgets = (budget for rule in rules for kind in ("budgets", "shared_budgets") for budget in rule.get(kind, ()))
-        return frozenset(budget["name"] for budget in budgets)
+        return frozenset(budget["name"].lower() for budget in budgets)  # A budget ignores letter case.
 
     while hold.budgeted_names is None:
         try:

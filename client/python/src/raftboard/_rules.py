@@ -77,6 +77,7 @@ class Rule(Record):
     holds_back: str = ""
     author: str
     reason: str = ""
+    version: int = 0  # For `if_version`. Grants and spending do not change it.
     warning: str = ""  # Set if the rule can hold up the items that report a stalled queue. A change logs it.
     counts: dict[str, int] = field(default_factory=dict, hash=False)
 
@@ -164,7 +165,9 @@ class RuleCalls(Client):
         rate: str | tuple[int, float] | int | None = None,
         budget: str | Mapping[str, float | str | None] | None = None,
         per_job: str | Mapping[str, float | str | None] | None = None,
+        reset: str | None = None,
         fair: bool | None = None,
+        if_version: int | None = None,
         reason: str = "",
     ) -> list[Rule]:
         """Limit how many items of a pattern are held at once, or start within a time, across all workers.
@@ -175,14 +178,17 @@ class RuleCalls(Client):
         take turns to start an item.
         `per_job` estimates what one item costs a budget, in the same form: "usd=1". The board reserves that for each
         running item, and charges at least that for a crash or a time limit.
+        `reset` names the budgets whose sums begin again at 0, each with its window: "usd, tokens/m".
+        With `if_version`, nothing changes unless the rule has that `Rule.version`. 0 stands for no rule.
         """
-        if all(change is None for change in (running, rate, budget, per_job, fair)):
+        if all(change is None for change in (running, rate, budget, per_job, reset, fair)):
             raise ValueError('give running=N or rate="100/m", or 0 to remove a limit; or budget="usd=50" or fair=True')
-        amounts = {"budget": _amounts_text(budget), "per_job": _amounts_text(per_job)}
+        amounts = {"budget": _amounts_text(budget), "per_job": _amounts_text(per_job), "reset": reset}
         if not isinstance(per_job, str | Mapping | None):
             raise TypeError('per_job needs the name of a count, as in per_job="usd=1"')
         per_time = None if rate is None else _rate_json(rate)
-        rules = await self._set_rule(pattern, reason, max_running=running, rate=per_time, fair=fair, **amounts)
+        limits = {"max_running": running, "rate": per_time, "fair": fair}
+        rules = await self._set_rule(pattern, reason, if_version=if_version, **limits, **amounts)
         # If the call has removed a limit, warn of the other rules that still have such a limit.
         removes_running = running == 0
         removes_rate = per_time and not per_time["count"]

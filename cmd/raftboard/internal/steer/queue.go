@@ -62,6 +62,14 @@ func (a *app) ruleCommand(v ruleVerb) *cobra.Command {
 	}
 	c := cli.Leaf(v.Verb)
 	c.Flags().StringVar(&op.Reason, "reason", "", "record this reason, which queue list shows")
+	c.Flags().Func("if-version", "change nothing unless the rule has this `version`, which queue list -o json shows; 0 for no rule", func(text string) error {
+		version, err := strconv.ParseUint(text, 10, 64)
+		op.IfVersion = &version
+		if err != nil {
+			return errors.New("write a whole number")
+		}
+		return nil
+	})
 	c.ValidArgsFunction = a.completer.Queues
 	return a.remote.NotingNested(c)
 }
@@ -194,7 +202,7 @@ raftboard queue resume 'claims/*'`},
 func (a *app) limitCommand() *cobra.Command {
 	var running *uint32
 	var rate *boardpb.Rate
-	var budgets []*boardpb.QueueBudget
+	var budgets, resets []*boardpb.QueueBudget
 	var perJob []*boardpb.Count
 	var fair *bool
 	c := a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "limit PATTERN", Short: "Limit how many items run at once, how fast they start, or what they spend",
@@ -204,23 +212,25 @@ leave out stays as it is, and 0 or none removes a running limit or a rate.
 
 With --budget usd=50, no more items start once jobs have reported that much with "raftboard progress
 --add". Running jobs finish, and a job that reports nothing is not limited. A new amount keeps the
-sum so far. usd=none removes the budget with its sum, and usd=none/d removes the one per day.
+sum so far, and so does a new window, as in --budget usd=none,usd=50/d. Only --reset usd sets the sum
+to 0. usd=none alone removes the budget with its sum, and usd=none/d removes the one per day.
 
 With --per-job usd=1, the budget reserves that much for each running item, though one may always
 start while any of it is left. It also charges that much for a job that crashes or reaches its time
-limit without a report. Without it, every free slot starts a job until the first one has ended.
+limit without a report. Without it, one job starts at first, and more as jobs end.
 
 With --fair, the next item comes from the group with the fewest running items. A group is the first
 segment of the key after the pattern's fixed prefix.`,
 		Example: `raftboard queue limit 'claims/*' --running 4 --rate 100/m
 raftboard queue limit 'claims/*' --rate none
-raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens=90000/m`},
+raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens=90000/m
+raftboard queue limit 'claims/*' --budget usd=50 --reset usd`},
 		set: func(op *boardpb.QueueSet) error {
 			op.MaxRunning, op.Rate, op.Fair = running, rate, fair
-			op.Budgets, op.PerJob = budgets, perJob
+			op.Budgets, op.PerJob, op.ResetBudgets = budgets, perJob, resets
 			setsPace := running != nil || rate != nil || fair != nil
-			if !setsPace && budgets == nil && perJob == nil {
-				return exitcode.Usagef(a.console.Hint("give --running 4 or --rate 100/m; {queue-list} shows the limits"), "queue limit needs --running, --rate, --budget, --per-job or --fair")
+			if !setsPace && len(budgets)+len(perJob)+len(resets) == 0 {
+				return exitcode.Usagef(a.console.Hint("give --running 4 or --rate 100/m; {queue-list} shows the limits"), "queue limit needs --running, --rate, --budget, --per-job, --reset or --fair")
 			}
 			return nil
 		},
@@ -228,6 +238,9 @@ raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens
 			limits := describeLimits(c.after.GetRule())
 			if onlyFair(c.after.GetRule()) {
 				return "the groups of " + c.pattern + " take fair turns"
+			}
+			if len(resets) > 0 {
+				return "reset the sum, and limited " + c.pattern + " to " + limits
 			}
 			if limits != "" {
 				return "limited " + c.pattern + " to " + limits
@@ -264,7 +277,12 @@ raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens
 		perJob = append(perJob, more...)
 		return err
 	})
-	cli.Repeatable(c.Flags(), "budget", "per-job")
+	c.Flags().Func("reset", "set the sum of this `budget` to 0, such as usd or usd/d; repeat it for several", func(text string) error {
+		more, err := budgettext.ParseResets(text)
+		resets = append(resets, more...)
+		return err
+	})
+	cli.Repeatable(c.Flags(), "budget", "per-job", "reset")
 	c.Flags().BoolFunc("fair", "let groups of items take turns; --fair=false ends that", func(text string) error {
 		on, err := strconv.ParseBool(text)
 		fair = &on

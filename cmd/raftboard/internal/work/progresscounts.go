@@ -95,7 +95,7 @@ func (a *app) budgetedAmidSteps(ctx context.Context, held *boardpb.LeaseRef, tot
 		defer cancel()
 		names, _ = a.budgetedCounts(patient, held.Key) // a job that is stopped meanwhile must still note its total
 	}
-	return slices.DeleteFunc(slices.Clone(totals), func(total *boardpb.Count) bool { return !slices.Contains(names, total.Name) })
+	return slices.DeleteFunc(slices.Clone(totals), func(total *boardpb.Count) bool { return !boardpb.HasCount(names, total.Name) })
 }
 
 func (a *app) budgetedCounts(ctx context.Context, key string) ([]string, error) {
