@@ -13,6 +13,7 @@ import { api, binary, createToken, eventually, kill, nodes, openTab, operator, o
 import { nowTests } from "./now.ts";
 import { outdatedTests } from "./outdated.ts";
 import { parentTests } from "./parents.ts";
+import { ruleTests } from "./rules.ts";
 import { steeringTests } from "./steering.ts";
 import { teamTests } from "./team.ts";
 import { treeTests } from "./trees.ts";
@@ -110,10 +111,6 @@ test("actions work by keyboard, and carry the generation or version that was sho
   await button(page, "Settle market").click();
   await page.getByLabel("Keep version 1").check();
   await audit(page, "settle");
-  await board.call("phases/market/write", { patch: { note: 1 }, version_read: 1 }, "analyst-2");
-  await confirm(page, "look again");
-  await button(page, "Close").click();
-  await button(page, "Settle market").click();
   await page.getByLabel("Use what analyst-2 proposed").check();
   await confirm(page, "Settled");
   await go(page, "actions/phases?phase=market");
@@ -158,6 +155,7 @@ approvalTests();
 outdatedTests();
 blackboardTests();
 steeringTests();
+ruleTests();
 teamTests();
 accessTests();
 attemptTests();

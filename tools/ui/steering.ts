@@ -151,6 +151,7 @@ export function steeringTests() {
     await fill(page, "Limit claims/*", { budget: "lots" });
     await refused(page, "is not a budget");
     await page.fill("[name=budget]", "usd=9");
+    await page.getByLabel("Remove the budget tokens=900/m").check();
     await page.getByLabel("Fair").check();
     // The panel "Needs you" may keep warnings of the cluster, which the other tests share. Only the budget must leave it.
     await confirm(page, "Needs you");

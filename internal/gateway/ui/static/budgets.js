@@ -1,5 +1,5 @@
 // The queues whose budget, a limit on money or tokens, needs a person's attention.
-import { limitAction } from "./actions/rules.js";
+import { budgetActions } from "./actions/rules.js";
 import { plural } from "./format.js";
 import { ruleBadges } from "./queues.js";
 import { html, itemsLink, table } from "./widgets.js";
@@ -24,5 +24,5 @@ export const budgetTable = (rules) =>
       "name",
     ],
     ["Details", ruleBadges, "text"],
-    ["Action", limitAction, "action"],
+    ["Action", budgetActions, "action"],
   ]);

@@ -1,29 +1,71 @@
 // Conflicts of phases that wait for a supervisor.
-import { parse, reader } from "./api.js";
+import { mistake } from "./actions/fields.js";
+import { asProblem, parse, reader } from "./api.js";
 import { Action } from "./dialog.js";
 import { visible, visibleJSON } from "./format.js";
+import { allPages } from "./live.js";
 import { h } from "./third_party/preact.js";
 import { age, badge, html, refLink, table, valueBlock } from "./widgets.js";
 
-/** @param {Conflict} conflict @param {Session} session @returns {Promise<DialogContent>} */
-async function decision(conflict, session) {
-  /** @type {Phase} */
-  const phase = await reader(session.board)(`phases/${conflict.phase}`);
-  const current = Object.fromEntries(conflict.overlap.map((key) => [key, phase.data?.[key]]));
+/** How often one confirmation is sent, while agents keep writing other keys of the phase. */
+const MOST_TRIES = 5;
+
+/** @param {Phase} phase @param {string[]} keys */
+const valuesOf = (phase, keys) => Object.fromEntries(keys.map((key) => [key, phase.data?.[key]]));
+
+/** @param {FormData} form @returns {Record<string, unknown> | undefined} The keys to write, unless the user keeps the present data. */
+function dataIn(form) {
+  if (form.get("choice") === "keep") return undefined;
+  try {
+    return parse(String(form.get("data")));
+  } catch (error) {
+    throw mistake(`the proposed data is not JSON: ${/** @type {Error} */ (error).message}`, "correct it");
+  }
+}
+
+/**
+ * Settling writes only the keys in the text. It goes ahead if an agent has written other keys since the dialog opened. If somebody has
+ * written one of these or of those in conflict, the dialog shows that value first.
+ * @param {Conflict} conflict @param {Session} session
+ * @param {string[]} keys The keys whose present values to show. @returns {Promise<DialogContent>}
+ */
+async function decision(conflict, session, keys = conflict.overlap) {
+  /** @type {() => Promise<Phase>} */
+  const read = () => reader(session.board)(`phases/${conflict.phase}`);
+  const phase = await read();
+  const title = `Settle the conflict in ${phase.id}`;
   const deleted = conflict.overlap.filter((key) => !Object.hasOwn(conflict.local ?? {}, key));
+  let keysAtStake = keys;
+  /** @param {Phase} newer */
+  const isAsShown = (newer) => JSON.stringify(valuesOf(newer, keysAtStake)) === JSON.stringify(valuesOf(phase, keysAtStake));
   return {
-    title: `Settle the conflict in ${phase.id}`,
+    title,
     verb: "Settle",
     body: html`
       <label class="choice"><input type="radio" name="choice" value="keep" required />Keep version ${phase.version}</label>
-      ${valueBlock(current)}
+      ${valueBlock(valuesOf(phase, keys))}
       <label class="choice"><input type="radio" name="choice" value="data" />Use what ${conflict.raised_by} proposed, with your edits</label>
       <textarea name="data" aria-label="Proposed data" rows="6" defaultValue=${visibleJSON(conflict.local ?? {})} />
       ${deleted.length > 0 && html`<p class="notice warn">The proposal lacks ${visible(deleted.join(", "))}. Settling deletes no keys.</p>`}`,
+    again: async () => {
+      /** @type {Conflict[]} */
+      const open = await allPages(reader(session.board), "phase-conflicts", "conflicts");
+      return open.some(({ id }) => id === conflict.id) ? decision(conflict, session, keysAtStake) : { title, verb: "Settle", body: null };
+    },
     run: async (form, write) => {
-      const choice = form.get("choice") === "keep" ? { keep: true } : { data: parse(String(form.get("data"))) };
-      await write(`phase-conflicts/${conflict.id}/settle`, { ...choice, if_version: phase.version });
-      return `Settled the conflict in ${phase.id}.`;
+      const data = dataIn(form);
+      keysAtStake = [...new Set([...conflict.overlap, ...Object.keys(data ?? {})])];
+      const choice = data === undefined ? { keep: true } : { data };
+      for (let tries = 1, { version } = phase; ; tries++) {
+        try {
+          await write(`phase-conflicts/${conflict.id}/settle`, { ...choice, if_version: version });
+          return `Settled the conflict in ${phase.id}.`;
+        } catch (error) {
+          const newer = asProblem(error).body.outcome === "conflict" && tries < MOST_TRIES && (await read());
+          if (!newer || !isAsShown(newer)) throw error;
+          version = newer.version;
+        }
+      }
     },
   };
 }

@@ -43,11 +43,7 @@ async function loadQueues(get, session) {
     const { queues } = await get("forecast", { pattern: patterns.splice(0, FORECASTS_AT_ONCE) });
     for (const forecast of queues) {
       const row = rows.get(forecast.pattern);
-      if (!row) continue;
-      // The queue is only partly paused if the rule that pauses it covers fewer items than the queue has.
-      const ruleRow = rows.get(forecast.rule ?? "");
-      const partly = forecast.unknown === "paused" && ruleRow && itemCount(ruleRow.counts) < itemCount(row.counts);
-      row.forecast = partly ? { ...forecast, unknown: "partly paused" } : forecast;
+      if (row) row.forecast = forecast;
     }
   }
   return [...rows.values()];
@@ -92,6 +88,11 @@ function WhyNothingEnds({ counts: { pattern, ready = 0, held = 0, delayed = 0 } 
   return needsWorkers || !awaited.length ? "no progress" : `waits for ${awaited.join(" and ")}`;
 }
 
+/** The words for the reasons why a forecast has no estimate. @type {Record<string, string>} */
+const NO_ESTIMATE = { empty: "nothing left", budget: "budget spent" };
+/** The same if a rule stops only some of the items. @type {Record<string, string>} */
+const PARTLY_STOPPED = { paused: "partly paused", budget: "partly out of budget" };
+
 /** @param {{forecast?: Forecast, counts: Queue}} queue */
 export const timeLeft = (queue) => ifLive(forecastText(queue));
 
@@ -99,7 +100,7 @@ export const timeLeft = (queue) => ifLive(forecastText(queue));
 function forecastText({ forecast, counts }) {
   if (!forecast) return "–";
   if (forecast.unknown === "no_progress") return h(WhyNothingEnds, { counts });
-  if (forecast.unknown) return forecast.unknown === "empty" ? "nothing left" : forecast.unknown;
+  if (forecast.unknown) return (forecast.partly ? PARTLY_STOPPED : NO_ESTIMATE)[forecast.unknown] ?? forecast.unknown;
   return `${forecast.open ? "≥ " : ""}${duration(Math.max(1000, forecast.time_left_ms ?? 0))}`;
 }
 
@@ -128,13 +129,15 @@ export const ruleBadges = ({
   recent_grants = 0,
   fair,
   budgets = [],
+  holds_back,
 }) => html`<span class="badges">
   ${flagBadges({ paused, open })}${fair && limitBadge("fair turns", false)}
   ${max_running && limitBadge(`${number(running)} of ${number(max_running)} running`, running >= max_running)}
   ${rate && limitBadge(`rate ${number(recent_grants)} of ${rateText(rate)}`, recent_grants >= rate.count)}
   ${budgets.map(budgetBadges)}
+  ${holds_back === "budget_reserved" && html`<span class="badge warn">running jobs may need the rest of the budget</span>`}
 </span>`;
 
-/** @param {Rule} rule */
-export const lastChange = ({ author, changed_at, reason }) =>
-  html`<small class="clamp tall">Changed by ${author} ${age(changed_at)}${reason && html`: <bdi>${visible(reason)}</bdi>`}</small>`;
+/** For as long as a pause lasts, a rule names who began it, whoever changes its limits. @param {Rule} rule */
+export const lastChange = ({ paused, author, changed_at, reason }) =>
+  html`<small class="clamp tall">${paused ? "Paused" : "Changed"} by ${author} ${age(changed_at)}${reason && html`: <bdi>${visible(reason)}</bdi>`}</small>`;

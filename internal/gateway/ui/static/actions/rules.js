@@ -1,50 +1,84 @@
 // The dialogs that change the rule of a queue, which can pause it, limit it, or keep it open for more items.
+import { reader } from "../api.js";
 import { Action } from "../dialog.js";
-import { rateText } from "../format.js";
-import { ruleBadges } from "../queues.js";
+import { amount, rateText } from "../format.js";
+import { lastChange, ruleBadges } from "../queues.js";
 import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
-import { checkbox, mistake, parseDuration, textField, typed } from "./fields.js";
+import { budgetFields, budgetsText, changedAmounts, estimatesText, parseWindow } from "./amounts.js";
+import { checkbox, mistake, textField, typed } from "./fields.js";
 import { LEADS } from "./roles.js";
+
+/**
+ * What a dialog has read and shows. `versioned` is false while the cluster is held below feature level 7.
+ * @typedef {{rule?: Rule, versioned: boolean}} Shown
+ */
 
 /**
  * @typedef {object} Change
  * @property {string} verb
  * @property {string} past
- * @property {unknown} body
- * @property {(form: FormData) => object} fields
+ * @property {(shown: Shown) => unknown} body
+ * @property {(form: FormData, rule?: Rule) => object} fields The members of the request, which are only those that the user changed.
+ * @property {boolean} [asksForPattern]
+ * @property {(shown: Shown) => string | undefined} [obstacle] Why the change cannot be made at all.
  * @property {(other: Rule) => unknown} [stillApplies] Whether another rule may keep the change from having its effect.
  */
 
+/** @param {Rule} rule */
+const summary = (rule) => html`<p class="key">${rule.pattern}</p>${ruleBadges(rule)}`;
+
 /**
- * @param {Change} change
- * @param {string | undefined} pattern The queue's pattern. If it is undefined, the user types one into the form.
- * @returns {DialogContent}
+ * @param {Change} change @param {string} pattern @param {Answer<"setQueueRule", "changed"> & {rules?: Rule[]}} answer
+ * @returns {string | DialogContent}
  */
-const dialog = ({ verb, past, body, fields, stillApplies }, pattern) => ({
-  title: pattern ? `${verb} ${pattern}?` : verb,
-  verb,
-  body: html`${body}${textField("Reason", "reason")}`,
-  run: async (form, write) => {
-    const request = { pattern: pattern ?? typed(form, "pattern"), ...fields(form), reason: typed(form, "reason") };
-    /** @type {Answer<"setQueueRule", "changed"> & {rules: Rule[]}} */
-    const { changed, rules } = await write("queues", request);
-    let title = changed ? `${past} ${request.pattern}.` : `The rule of ${request.pattern} was like that already.`;
-    for (const rule of rules) if (rule.budgets?.some((b) => b.stops)) title += ` ${rule.pattern} has spent its budget; Limit raises it.`;
-    const others = rules.filter((other) => other.pattern !== request.pattern && stillApplies?.(other));
-    const warning = rules.find((own) => own.pattern === request.pattern)?.warning;
-    if (warning)
-      return { title, verb, body: html`<p class="notice warn" role="alert">Now ${warning}.</p>`, brief: `${title} Now ${warning}.` };
-    if (!others.length) return title;
-    const rest = html`<p class="notice warn" role="alert">Other rules still apply to some or all of its items.</p>
-      ${others.map((other) => html`<div><p class="key">${other.pattern}</p>${ruleBadges(other)}</div>`)}`;
-    return { title, verb, body: rest, brief: `${title} Other rules still apply: ${others.map((other) => other.pattern).join(", ")}` };
-  },
-});
+function outcome({ verb, past, stillApplies }, pattern, { changed, rules = [] }) {
+  let title = changed ? `${past} ${pattern}.` : `The rule of ${pattern} was like that already.`;
+  for (const rule of rules) if (rule.budgets?.some((b) => b.stops)) title += ` ${rule.pattern} has spent its budget; Limit raises it.`;
+  const others = rules.filter((other) => other.pattern !== pattern && stillApplies?.(other));
+  const warning = rules.find((own) => own.pattern === pattern)?.warning;
+  if (warning)
+    return { title, verb, body: html`<p class="notice warn" role="alert">Now ${warning}.</p>`, brief: `${title} Now ${warning}.` };
+  if (!others.length) return title;
+  const rest = html`<p class="notice warn" role="alert">Other rules still apply to some or all of its items.</p>
+    ${others.map((other) => html`<div>${summary(other)}</div>`)}`;
+  return { title, verb, body: rest, brief: `${title} Other rules still apply: ${others.map((other) => other.pattern).join(", ")}` };
+}
+
+/**
+ * Reads the rule and shows it. The request names its version, so the board refuses if somebody has changed the rule since.
+ * @param {Change} change
+ * @param {string | undefined} shownPattern It is undefined until the user has typed one, if the change asks for that.
+ * @param {Session} session
+ * @returns {Promise<DialogContent>}
+ */
+async function dialog(change, shownPattern, session) {
+  const { verb, asksForPattern } = change;
+  /** @type {Answer<"listQueueRules", "versioned"> & {rules: Rule[]}} */
+  const { rules, versioned = false } = await reader(session.board)("queues", { pattern: shownPattern ?? session.scope });
+  const rule = rules.find((own) => own.pattern === shownPattern);
+  const title = asksForPattern ? verb : `${verb} ${shownPattern}?`;
+  const obstacle = change.obstacle?.({ rule, versioned });
+  if (obstacle) return { title, verb, body: html`<p>${obstacle}</p>` };
+  let pattern = shownPattern ?? "";
+  return {
+    title,
+    verb,
+    body: html`${rule && html`<div role="group" aria-label="The present rule">${summary(rule)}${lastChange(rule)}</div>`}
+      ${change.body({ rule, versioned })}${textField("Reason", "reason")}`,
+    again: () => dialog(change, pattern, session),
+    run: async (form, write) => {
+      if (asksForPattern) pattern = typed(form, "pattern");
+      const version = (pattern === shownPattern && rule?.version) || 0; // 0 stands for no rule
+      const request = { pattern, ...change.fields(form, rule), reason: typed(form, "reason"), if_version: versioned ? version : undefined };
+      return outcome(change, pattern, await write("queues", request));
+    },
+  };
+}
 
 /** @param {Change} change @param {string} [pattern] @param {boolean} [quiet] */
 const button = (change, pattern, quiet) =>
-  h(Action, { label: change.verb, subject: pattern, roles: LEADS, quiet, dialog: () => dialog(change, pattern) });
+  h(Action, { label: change.verb, subject: pattern, roles: LEADS, quiet, dialog: (session) => dialog(change, pattern, session) });
 
 /**
  * @param {string} verb
@@ -57,7 +91,7 @@ const button = (change, pattern, quiet) =>
 const toggle = (verb, past, effect, fields, stillApplies) => ({
   verb,
   past,
-  body: html`<p>${effect}</p>`,
+  body: () => html`<p>${effect}</p>`,
   fields: () => fields,
   stillApplies,
 });
@@ -75,87 +109,100 @@ const FINISH = toggle(
   (other) => other.open,
 );
 
-/** @param {Rule} [rule] */
-const limitFields = (rule) => html`<div class="fields">
-  <label>Most items at a time<input name="running" type="number" min="0" placeholder="no limit" defaultValue=${rule?.max_running} /></label>
-  ${textField("Rate (100/m, or 5/10s)", "rate", "no limit", rule?.rate && rateText(rule.rate))}
+/** The text with which the fields for the running limit and the rate open. @param {Rule} [rule] */
+const paceTexts = (rule) => ({ running: String(rule?.max_running ?? ""), rate: rule?.rate ? rateText(rule.rate) : "" });
+
+/** @param {Rule} [rule] @param {boolean} [versioned] */
+const limitFields = (rule, versioned) => html`<div class="fields">
+  <label>Most items at a time<input name="running" type="number" min="0" placeholder="no limit" defaultValue=${paceTexts(rule).running} /></label>
+  ${textField("Rate (100/m, or 5/10s)", "rate", "no limit", paceTexts(rule).rate)}
 </div>
-${textField("Budgets (usd=50, tokens=90000/m)", "budget", "no budget", budgetsText(rule))}
-${textField("Estimated cost of one job (usd=1)", "per_job", "no estimate", estimatesText(rule))}
-<p><small>Without an estimate, every free slot starts a job before a new budget knows what one costs.</small></p>
-${checkbox("Fair: groups of items take turns", "fair", rule?.fair)}`;
+${budgetFields(rule, versioned)}
+<p><small>With an estimate, a new budget need not learn what a job costs before it starts several.</small></p>
+${checkbox("Fair: groups of items take turns", "fair", Boolean(rule?.fair))}`;
 
-/** @param {Rule} [rule] */
-const budgetsText = (rule) => rule?.budgets?.map((budget) => budget.text).join(", ") ?? "";
-
-/** Lists the estimated costs of one job. Budgets of the same name share one estimate, so it is listed once. @param {Rule} [rule] */
-function estimatesText(rule) {
-  const texts = rule?.budgets?.flatMap(({ name, per_job }) => (per_job ? [`${name}=${JSON.stringify(per_job)}`] : []));
-  return [...new Set(texts)].join(", ");
-}
-
-/**
- * Returns the text that changes a list of amounts such as "usd=50, tokens=9000/m". It sets each earlier amount to none, and then
- * adds the new ones. The node takes the last mention of an amount, so this removes only those that the user has deleted.
- * @param {string} before @param {string} now
- */
-function changedAmounts(before, now) {
-  return now === before ? undefined : [before.replaceAll(/=[^/,]+/g, "=none"), now].filter(Boolean).join();
+/** @param {string} text */
+function parseRate(text) {
+  if (["", "0", "none"].includes(text)) return { count: 0 };
+  const [, count, per] = /^(\d+)\s*\/(.+)$/.exec(text) ?? [];
+  if (!per) throw mistake(`"${text}" is not a rate`, "write it like 100/m or 5/10s, or leave it empty for no limit");
+  return { count: Number(count), per_ms: parseWindow(per) };
 }
 
 /** @param {FormData} form @param {Rule} [rule] */
-function budgetAndFair(form, rule) {
+function changedLimits(form, rule) {
+  const shown = paceTexts(rule);
+  const [running, rate] = [typed(form, "running"), typed(form, "rate")];
   return {
+    max_running: running === shown.running ? undefined : Number(running),
+    rate: rate === shown.rate ? undefined : parseRate(rate),
     budget: changedAmounts(budgetsText(rule), typed(form, "budget")),
     per_job: changedAmounts(estimatesText(rule), typed(form, "per_job")),
     fair: form.has("fair") === Boolean(rule?.fair) ? undefined : form.has("fair"),
   };
 }
 
-/** @param {string} text */
-function parseRate(text) {
-  if (["", "0", "none"].includes(text)) return { count: 0 };
-  const [, count, per] = /^(\d+)\s*\/\s*([\d.]*(?:ms|[dhms]))$/.exec(text) ?? [];
-  if (!per) throw mistake(`"${text}" is not a rate`, "write it like 100/m or 5/10s, or leave it empty for no limit");
-  return { count: Number(count), per_ms: parseDuration(/^\d/.test(per) ? per : `1${per}`) };
+/** @param {object} fields @param {string} detail @param {string} hint */
+function unlessEmpty(fields, detail, hint) {
+  if (Object.values(fields).every((field) => field === undefined)) throw mistake(detail, hint);
+  return fields;
 }
 
-/** @param {Rule} [rule] @returns {Change} */
-const limit = (rule) => ({
+/** @type {Change} */
+const LIMIT = {
   verb: "Limit",
   past: "Set the limits of",
-  body: html`<p>The limits count across all workers. Items of other queues pass by. An empty field removes its limit.</p>${limitFields(rule)}`,
-  fields: (form) => ({ max_running: Number(typed(form, "running")), rate: parseRate(typed(form, "rate")), ...budgetAndFair(form, rule) }),
+  body: ({ rule, versioned }) =>
+    html`<p>The limits count across all workers. Items of other queues pass by. An empty field removes its limit.</p>${limitFields(rule, versioned)}`,
+  fields: (form, rule) => unlessEmpty(changedLimits(form, rule), "the rule is like that already", "change a field, or close this dialog"),
   stillApplies: (other) => other.max_running || other.rate || other.budgets,
-});
+};
 
-/** Adding a rule sends only the fields that were filled in, since the pattern may have a rule already. @type {Change} */
+/** @type {Change} */
 const ADD = {
   verb: "Add a rule",
   past: "Set the rule of",
-  body: html`<label>Key pattern<input name="pattern" placeholder="claims/gpu-*" required autocapitalize="off" /></label>
+  asksForPattern: true,
+  body: ({ rule }) => html`${rule && html`<p>${rule.pattern} has this rule already. Only the fields that you fill in will change.</p>`}
+    <label>Key pattern<input name="pattern" placeholder="claims/gpu-*" required autocapitalize="off" /></label>
     ${limitFields()}${checkbox("Paused: none of its items starts", "paused")}${checkbox("Open: more items are coming", "open")}`,
   fields: (form) => {
-    const fields = {
-      max_running: typed(form, "running") ? Number(typed(form, "running")) : undefined,
-      rate: typed(form, "rate") ? parseRate(typed(form, "rate")) : undefined,
-      ...budgetAndFair(form),
-      paused: form.has("paused") || undefined,
-      open: form.has("open") || undefined,
-    };
-    if (Object.values(fields).every((field) => field === undefined)) throw mistake("the rule says nothing", "set a limit, or tick a box");
-    return fields;
+    const fields = { ...changedLimits(form), paused: form.has("paused") || undefined, open: form.has("open") || undefined };
+    return unlessEmpty(fields, "the rule says nothing", "set a limit, or tick a box");
   },
+};
+
+/** @param {QueueBudget} budget @param {boolean} isOnlyOne */
+function resetChoice({ text, spent, stops }, isOnlyOne) {
+  const nameAndWindow = text.replace(/=[^/]+/, "");
+  return html`<label key=${nameAndWindow} class="choice">
+    <input type="checkbox" name="reset" value=${nameAndWindow} defaultChecked=${isOnlyOne || stops} />${text}, with ${amount(spent)} spent so far</label>`;
+}
+
+/** @type {Change} */
+const RESET = {
+  verb: "Reset",
+  past: "Reset the chosen budgets of",
+  obstacle: ({ rule, versioned }) => {
+    if (!rule?.budgets) return "This rule has no budget any more.";
+    if (!versioned)
+      return "A reset needs feature level 7, and this cluster is held below it. With Limit, you can raise the budget or remove it.";
+  },
+  body: ({ rule: { budgets = [] } = {} }) =>
+    html`<p>Each budget that you tick forgets what it has spent, so jobs can spend its whole amount again.</p>
+      ${budgets.map((budget) => resetChoice(budget, budgets.length === 1))}`,
+  fields: (form) => unlessEmpty({ reset: form.getAll("reset").join() || undefined }, "no budget is ticked", "tick those to reset"),
 };
 
 /** @param {string} pattern @param {Rule} [rule] */
 export const pauseAction = (pattern, rule) => button(rule?.paused ? RESUME : PAUSE, pattern);
 
 /** @param {Rule} rule */
-export const limitAction = (rule) => button(limit(rule), rule.pattern);
+export const budgetActions = ({ pattern }) => html`<span class="actions">${button(LIMIT, pattern)}${button(RESET, pattern, true)}</span>`;
 
 /** @param {QueueRow} row */
-export const ruleActions = ({ pattern, rule }) =>
-  html`<span class="actions">${pauseAction(pattern, rule)}${button(limit(rule), pattern, true)}${button(rule?.open ? FINISH : OPEN, pattern, true)}</span>`;
+export const ruleActions = ({ pattern, rule }) => html`<span class="actions">
+  ${pauseAction(pattern, rule)}${button(LIMIT, pattern, true)}${rule?.budgets && button(RESET, pattern, true)}${button(rule?.open ? FINISH : OPEN, pattern, true)}
+</span>`;
 
 export const addRuleAction = () => button(ADD);

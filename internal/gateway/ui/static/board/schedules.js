@@ -1,11 +1,12 @@
 // The triggers that post by the clock.
 import { LEADS } from "../actions/roles.js";
+import { reader } from "../api.js";
 import { Action } from "../dialog.js";
 import { duration, exactDuration, moment, number, plural, visible } from "../format.js";
 import { useSession } from "../live.js";
 import { href } from "../route.js";
 import { h } from "../third_party/preact.js";
-import { badge, card, html, itemsLink, table } from "../widgets.js";
+import { badge, card, facts, html, itemsLink, table, valueBlock } from "../widgets.js";
 
 const SHOWN_ON_NOW = 5;
 
@@ -25,30 +26,52 @@ function NextTime({ schedule: { paused, paused_by = "", next: [time] = [] } }) {
 }
 
 /** @param {Trigger} schedule */
-function pauseAction({ name, paused }) {
-  const [verb, effect] = paused
-    ? ["Resume", "It posts again at its next time. The times that passed while it was paused post nothing."]
-    : ["Pause", "It posts nothing until you resume it. The items that it has posted go on."];
-  /** @type {() => DialogContent} */
-  const dialog = () => ({
-    title: `${verb} the schedule ${name}?`,
+const times = ({ every_ms, cron, tz }) =>
+  every_ms ? `every ${exactDuration(every_ms)}` : html`<code>${visible(cron)}</code><small class="below">${visible(tz)}</small>`;
+
+const EFFECTS = {
+  Pause: "It posts nothing until you resume it. The items that it has posted go on.",
+  Resume: "It posts again at its next time. The times that passed while it was paused post nothing.",
+};
+
+/**
+ * The request names the version that is shown, so it cannot act on a schedule that has taken the name since.
+ * @param {keyof typeof EFFECTS} verb @param {Trigger} schedule @param {Session} session @returns {DialogContent}
+ */
+function switchDialog(verb, schedule, session) {
+  const { name, version, paused, items, value } = schedule;
+  const title = `${verb} the schedule ${name}?`;
+  return {
+    title,
     verb,
-    body: html`<p>${effect}</p>`,
-    run: (_, write) => write(`triggers/${name}/${verb.toLowerCase()}`, {}).then(() => `${verb}d the schedule ${name}.`),
-  });
+    body: html`<p>${EFFECTS[verb]}</p>
+      ${facts({ Now: paused ? "paused" : "running", When: times(schedule), Items: items, Value: value !== undefined && valueBlock(value) })}`,
+    again: async () => {
+      /** @type {Answer<"listTriggers">} */
+      const { triggers } = await reader(session.board)("triggers");
+      const fresh = triggers.find((other) => other.name === name && isSchedule(other) && !other.removed);
+      return fresh ? switchDialog(verb, fresh, session) : { title, verb, body: null };
+    },
+    run: async (_, write) => {
+      /** @type {Answer<"pauseSchedule">} */
+      const { changed } = await write(`triggers/${name}/${verb.toLowerCase()}`, { if_version: version });
+      return changed ? `${verb}d the schedule ${name}.` : `The schedule ${name} was like that already.`;
+    },
+  };
+}
+
+/** @param {Trigger} schedule */
+function pauseAction(schedule) {
+  const { name, paused } = schedule;
+  const verb = paused ? "Resume" : "Pause";
+  const dialog = (/** @type {Session} */ session) => switchDialog(verb, schedule, session);
   return h(Action, { label: verb, subject: `the schedule ${name}`, roles: LEADS, quiet: !paused, dialog });
 }
 
 /** @type {Column<Trigger>[]} */
 const COLUMNS = [
   ["Name", (t) => html`<b>${t.name}</b> ${t.paused ? badge("paused") : t.held_up && badge("held_up")}`, "queue"],
-  [
-    "When",
-    (t) =>
-      t.every_ms
-        ? `every ${exactDuration(t.every_ms)}`
-        : html`<code>${visible(t.cron)}</code><small class="below">${visible(t.tz)}</small>`,
-  ],
+  ["When", times],
   ["Next time", (schedule) => h(NextTime, { schedule })],
   ["Items", (t) => [itemsLink(t.items), t.last_item && html`<small class="below">last: ${itemsLink(t.last_item)}</small>`], "text"],
   ["Posted", (t) => number(t.posted), "number"],

@@ -4,12 +4,18 @@ import { pace } from "../format.js";
 import { counted, lastChange, ruleBadges, timeLeft, useQueues } from "../queues.js";
 import { card, html, itemsLink, show, table } from "../widgets.js";
 
+/** @param {Forecast} forecast */
+function effectOfRule({ unknown, held_back }) {
+  if (held_back === "budget") return unknown ? "has spent its budget" : "limits what it spends";
+  return held_back === "paused" ? "is paused" : "limits its rate";
+}
+
 /** @param {QueueRow} row */
 function state({ pattern, rule, forecast }) {
   // `other` is the pattern of another queue whose rule holds this queue back.
   const other = forecast?.rule && forecast.rule !== pattern && forecast.rule;
   return html`${rule ? [ruleBadges(rule), lastChange(rule)] : html`<span class="clamp">No rule of its own</span>`}
-    ${other && html`<small>${other} ${forecast.unknown ? "is paused" : "limits its rate"}</small>`}`;
+    ${other && html`<small>${other} ${effectOfRule(forecast)}</small>`}`;
 }
 
 /** @type {Column<QueueRow>[]} */
