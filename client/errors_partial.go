@@ -54,6 +54,8 @@ func (b *Board) refuseIfPartial(ctx context.Context, items Selection, total Stee
 		return total, uncheckedKeys(total, err)
 	}
 	total.Unknown = uint64(len(unknown))
+	named := uint64(len(items.IfMatch))
+	total.Stale = named - min(named, total.Changed+total.Forbidden+total.Skipped+held)
 	copy(total.unknownKeys[:], unknown)
 	var reasons []string
 	left := uint64(0)
@@ -65,6 +67,7 @@ func (b *Board) refuseIfPartial(ctx context.Context, items Selection, total Stee
 	}
 	note(total.Forbidden, "only their poster, an orchestrator or an operator may change them, with a token that covers them")
 	note(total.Unknown, fmt.Sprintf("there are no such items as %.200q", unknown[:min(len(unknown), 3)]))
+	note(total.Stale, "they have changed since they were listed, so list them again")
 	note(total.Skipped, "they have lost their input or a prerequisite, would wait for themselves, or exceed max_rounds")
 	note(held, "they are held, so edit them once their attempts end")
 	if left == 0 {

@@ -23,12 +23,17 @@ type Selection struct {
 	Pattern string
 	// Keys can be given instead of a pattern. They are sent in parts of 1,024.
 	Keys []string
+	// IfMatch can be given instead of a pattern or keys. It maps keys to the etags that a dry run has listed. An item that has changed
+	// since then stays as it is, and counts as Stale. If it is the only one, the call is refused instead. It needs feature level 7.
+	IfMatch map[string]ETag
 	// Statuses replaces the statuses that the operation takes by default.
 	Statuses []boardpb.ItemStatus
 	// UpToRev leaves out the items that changed after this rev, such as that of a listing.
 	UpToRev uint64
 	// DryRun only counts.
 	DryRun bool
+	// List gets each item that a dry run would touch. It needs feature level 7.
+	List func(Listed)
 	// Progress gets the totals after each command.
 	Progress func(Steered)
 }
@@ -41,6 +46,7 @@ type Steered struct {
 	Held       uint64 // leases that Cancel or Retry ended, or items that Edit left alone because they are held
 	Forbidden  uint64 // items that the caller may not change, including dependents and descendants
 	Unknown    uint64 // keys of Selection.Keys that are no items; a dry run does not count them
+	Stale      uint64 // items of Selection.IfMatch that have changed or are gone; a dry run does not count them
 	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, would wait for themselves, or have reached max_rounds
 	Done       uint64 // changed items that Edit found done: they keep their results, and run again only after a Retry
 	Outdated   uint64 // done, held and triggered items that used a result which Retry sent back; see RetryOptions.Outdated
@@ -95,7 +101,8 @@ func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions)
 		return total, err
 	}
 	if mayLeaveChildren && !items.DryRun {
-		b.countChildrenLeft(ctx, items, &total)
+		parents, _ := items.withMatchedKeys() // steer has checked them
+		b.countChildrenLeft(ctx, parents, &total)
 	}
 	return b.refuseIfPartial(ctx, items, total, 0)
 }
@@ -215,6 +222,9 @@ func (b *Board) checkLaterKeys(ctx context.Context, keys []string, command func(
 // steer sends the commands of one Cancel, Retry or Edit. Their idempotency keys follow from the caller's, so a repeat gives the same totals.
 func (b *Board) steer(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (total Steered, err error) {
 	ctx = partway.Track(ctx)
+	if items, err = items.withMatchedKeys(); err != nil {
+		return total, err
+	}
 	rest := withoutRepeats(items.Keys) // the keys whose part is not done yet
 	from := ""                         // the key at which the next command continues
 	upToRev := items.UpToRev
@@ -230,7 +240,8 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 			// NextKey tells the board that another command follows, so that it holds claims back until then.
 			selection.NextKey = firstKeys(rest[len(part):])[0]
 		}
-		res, err := b.Do(ctx, command(selection))
+		selection.List, selection.Etags = items.List != nil, items.etagsOf(selection)
+		res, err := b.takeStep(ctx, command(selection), items.List)
 		if err != nil {
 			return total, ofAllCommands(ctx, err)
 		}

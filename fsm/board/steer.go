@@ -46,6 +46,10 @@ func itemsOp[O interface {
 	op.usesLevel4 = func(o O) bool {
 		return o.GetItems().GetNextKey() != "" || ownFieldsUseLevel4 != nil && ownFieldsUseLevel4(o)
 	}
+	ownFieldsUseLevel7 := op.usesLevel7
+	op.usesLevel7 = func(o O) bool {
+		return o.GetItems().GetList() || len(o.GetItems().GetEtags()) > 0 || ownFieldsUseLevel7(o)
+	}
 	if op.reach == nil {
 		op.reach = func(o O) Reach { return Reach{Keys: selected(o.GetItems())} }
 	}
@@ -91,6 +95,21 @@ func checkSelection(s *boardpb.Selection, takes string, allowed func(boardpb.Ite
 	if s.From != "" && state.CheckKey(s.From) != "" {
 		return bad("from", "give the key of the answer to the step before")
 	}
+	return checkShown(s)
+}
+
+// FieldEtag is the case of wrong_state in which an item has changed since a dry run listed it.
+const FieldEtag = "etag"
+
+// checkShown checks the fields with which a caller lists items, and then changes them as they were listed.
+func checkShown(s *boardpb.Selection) *boardpb.Result {
+	if s.List && !s.DryRun {
+		return bad("list", "only a dry run lists its items")
+	}
+	isPattern := len(s.Keys) == 0 && state.CheckKey(s.Pattern) != ""
+	if len(s.Etags) > 0 && (isPattern || len(s.Etags) != len(selected(s))) {
+		return bad("etags", "give one for each key")
+	}
 	return nil
 }
 
@@ -99,6 +118,9 @@ const maxPlaceInTree = 96
 
 func checkCancel(o *boardpb.CancelItems) *boardpb.Result {
 	items := o.Items
+	if len(items.GetEtags()) > 0 && (o.Dependents || o.Children) {
+		return bad("etags", "a cancel with etags takes only the items that it names, so name the dependents and children too")
+	}
 	// A step that ends within a tree puts a space and its place in the tree behind the key.
 	if key, place, found := strings.Cut(items.GetFrom(), " "); found && o.Children {
 		if key == "" || len(place) > maxPlaceInTree {

@@ -38,6 +38,8 @@ func explainSteering(r *boardpb.Result) (message, hint string) {
 			"stop this work; claim the item again, with a longer limit if it needs one"
 	case r.Code == boardpb.Code_CODE_WRONG_STATE && r.Field == boardpb.FieldCancelled:
 		return r.Key + " is cancelled, which does not allow this", "put it back into the queue first: {retry-cancelled $key}"
+	case r.Code == boardpb.Code_CODE_WRONG_STATE && r.Field == FieldEtag:
+		return r.Key + " has changed since it was listed", "see how it stands now: {why $key}"
 	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == FieldItem:
 		return r.Key + " is not an item on this board", "check its key: {list} shows what is there"
 	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == fieldAfter:

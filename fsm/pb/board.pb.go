@@ -1329,6 +1329,70 @@ func (AuditStatus) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_board_proto_rawDescGZIP(), []int{15}
 }
 
+type ListedItem_Effect int32
+
+const (
+	ListedItem_EFFECT_UNSPECIFIED ListedItem_Effect = 0
+	ListedItem_EFFECT_CHANGED     ListedItem_Effect = 1 // it is selected
+	ListedItem_EFFECT_DEPENDENT   ListedItem_Effect = 2 // it is cancelled or redone because it depends on one of those
+	ListedItem_EFFECT_CHILD       ListedItem_Effect = 3 // it is cancelled as a descendant
+	ListedItem_EFFECT_SOURCE      ListedItem_Effect = 4 // it is redone because a selected item was made from it
+	ListedItem_EFFECT_OUTDATED    ListedItem_Effect = 5
+	ListedItem_EFFECT_WITHDRAWN   ListedItem_Effect = 6
+	ListedItem_EFFECT_ASLEEP      ListedItem_Effect = 7 // its job sleeps on, unless a retry names it alone or with its etag
+)
+
+// Enum value maps for ListedItem_Effect.
+var (
+	ListedItem_Effect_name = map[int32]string{
+		0: "EFFECT_UNSPECIFIED",
+		1: "EFFECT_CHANGED",
+		2: "EFFECT_DEPENDENT",
+		3: "EFFECT_CHILD",
+		4: "EFFECT_SOURCE",
+		5: "EFFECT_OUTDATED",
+		6: "EFFECT_WITHDRAWN",
+		7: "EFFECT_ASLEEP",
+	}
+	ListedItem_Effect_value = map[string]int32{
+		"EFFECT_UNSPECIFIED": 0,
+		"EFFECT_CHANGED":     1,
+		"EFFECT_DEPENDENT":   2,
+		"EFFECT_CHILD":       3,
+		"EFFECT_SOURCE":      4,
+		"EFFECT_OUTDATED":    5,
+		"EFFECT_WITHDRAWN":   6,
+		"EFFECT_ASLEEP":      7,
+	}
+)
+
+func (x ListedItem_Effect) Enum() *ListedItem_Effect {
+	p := new(ListedItem_Effect)
+	*p = x
+	return p
+}
+
+func (x ListedItem_Effect) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ListedItem_Effect) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_board_proto_enumTypes[16].Descriptor()
+}
+
+func (ListedItem_Effect) Type() protoreflect.EnumType {
+	return &file_fsm_pb_board_proto_enumTypes[16]
+}
+
+func (x ListedItem_Effect) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ListedItem_Effect.Descriptor instead.
+func (ListedItem_Effect) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57, 0}
+}
+
 // Feature level 7.
 type Lineage_Withdrawn int32
 
@@ -1366,11 +1430,11 @@ func (x Lineage_Withdrawn) String() string {
 }
 
 func (Lineage_Withdrawn) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[16].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[17].Descriptor()
 }
 
 func (Lineage_Withdrawn) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[16]
+	return &file_fsm_pb_board_proto_enumTypes[17]
 }
 
 func (x Lineage_Withdrawn) Number() protoreflect.EnumNumber {
@@ -1379,7 +1443,7 @@ func (x Lineage_Withdrawn) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Lineage_Withdrawn.Descriptor instead.
 func (Lineage_Withdrawn) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107, 0}
 }
 
 type FollowUp_Kind int32
@@ -1482,11 +1546,11 @@ func (x FollowUp_Kind) String() string {
 }
 
 func (FollowUp_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[17].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[18].Descriptor()
 }
 
 func (FollowUp_Kind) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[17]
+	return &file_fsm_pb_board_proto_enumTypes[18]
 }
 
 func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
@@ -1495,7 +1559,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -7418,7 +7482,11 @@ type Selection struct {
 	UpToRev  uint64       `protobuf:"varint,5,opt,name=up_to_rev,json=upToRev,proto3" json:"up_to_rev,omitempty"` // leave out items that changed after this rev; the next step gives the answer's version here
 	DryRun   bool         `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`      // only count
 	// A longer list goes on with a command whose keys begin with this one. Claims wait up to 5 s for it (feature level 4).
-	NextKey       string `protobuf:"bytes,7,opt,name=next_key,json=nextKey,proto3" json:"next_key,omitempty"`
+	NextKey string `protobuf:"bytes,7,opt,name=next_key,json=nextKey,proto3" json:"next_key,omitempty"`
+	// Feature level 7.
+	List bool `protobuf:"varint,8,opt,name=list,proto3" json:"list,omitempty"` // a dry run also names the items, in Result.listed
+	// One for each of the keys, or for the key in pattern. An item with another etag stays as it is, and a single key is refused.
+	Etags         []uint32 `protobuf:"varint,9,rep,packed,name=etags,proto3" json:"etags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7502,6 +7570,81 @@ func (x *Selection) GetNextKey() string {
 	return ""
 }
 
+func (x *Selection) GetList() bool {
+	if x != nil {
+		return x.List
+	}
+	return false
+}
+
+func (x *Selection) GetEtags() []uint32 {
+	if x != nil {
+		return x.Etags
+	}
+	return nil
+}
+
+// ListedItem is an item that a cancel, retry or edit would touch.
+type ListedItem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Etag          uint32                 `protobuf:"varint,2,opt,name=etag,proto3" json:"etag,omitempty"`
+	Effect        ListedItem_Effect      `protobuf:"varint,3,opt,name=effect,proto3,enum=raftboard.board.v1.ListedItem_Effect" json:"effect,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListedItem) Reset() {
+	*x = ListedItem{}
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListedItem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListedItem) ProtoMessage() {}
+
+func (x *ListedItem) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListedItem.ProtoReflect.Descriptor instead.
+func (*ListedItem) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *ListedItem) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ListedItem) GetEtag() uint32 {
+	if x != nil {
+		return x.Etag
+	}
+	return 0
+}
+
+func (x *ListedItem) GetEffect() ListedItem_Effect {
+	if x != nil {
+		return x.Effect
+	}
+	return ListedItem_EFFECT_UNSPECIFIED
+}
+
 // CancelItems withdraws items that are not done. It ends the lease of a holder in the same commit.
 type CancelItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7515,7 +7658,7 @@ type CancelItems struct {
 
 func (x *CancelItems) Reset() {
 	*x = CancelItems{}
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7527,7 +7670,7 @@ func (x *CancelItems) String() string {
 func (*CancelItems) ProtoMessage() {}
 
 func (x *CancelItems) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7540,7 +7683,7 @@ func (x *CancelItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelItems.ProtoReflect.Descriptor instead.
 func (*CancelItems) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CancelItems) GetItems() *Selection {
@@ -7588,7 +7731,7 @@ type RetryItems struct {
 
 func (x *RetryItems) Reset() {
 	*x = RetryItems{}
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7600,7 +7743,7 @@ func (x *RetryItems) String() string {
 func (*RetryItems) ProtoMessage() {}
 
 func (x *RetryItems) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7613,7 +7756,7 @@ func (x *RetryItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryItems.ProtoReflect.Descriptor instead.
 func (*RetryItems) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RetryItems) GetItems() *Selection {
@@ -7679,7 +7822,7 @@ type EditItems struct {
 
 func (x *EditItems) Reset() {
 	*x = EditItems{}
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7691,7 +7834,7 @@ func (x *EditItems) String() string {
 func (*EditItems) ProtoMessage() {}
 
 func (x *EditItems) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7704,7 +7847,7 @@ func (x *EditItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditItems.ProtoReflect.Descriptor instead.
 func (*EditItems) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *EditItems) GetItems() *Selection {
@@ -7786,7 +7929,7 @@ type KeyList struct {
 
 func (x *KeyList) Reset() {
 	*x = KeyList{}
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7798,7 +7941,7 @@ func (x *KeyList) String() string {
 func (*KeyList) ProtoMessage() {}
 
 func (x *KeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7811,7 +7954,7 @@ func (x *KeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyList.ProtoReflect.Descriptor instead.
 func (*KeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *KeyList) GetKeys() []string {
@@ -7832,7 +7975,7 @@ type GroupTurn struct {
 
 func (x *GroupTurn) Reset() {
 	*x = GroupTurn{}
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7844,7 +7987,7 @@ func (x *GroupTurn) String() string {
 func (*GroupTurn) ProtoMessage() {}
 
 func (x *GroupTurn) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7857,7 +8000,7 @@ func (x *GroupTurn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTurn.ProtoReflect.Descriptor instead.
 func (*GroupTurn) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *GroupTurn) GetId() string {
@@ -7899,7 +8042,7 @@ type QueueSet struct {
 
 func (x *QueueSet) Reset() {
 	*x = QueueSet{}
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7911,7 +8054,7 @@ func (x *QueueSet) String() string {
 func (*QueueSet) ProtoMessage() {}
 
 func (x *QueueSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7924,7 +8067,7 @@ func (x *QueueSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSet.ProtoReflect.Descriptor instead.
 func (*QueueSet) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *QueueSet) GetPattern() string {
@@ -8015,7 +8158,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8027,7 +8170,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8040,7 +8183,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Rate) GetCount() uint32 {
@@ -8080,7 +8223,7 @@ type QueueRule struct {
 
 func (x *QueueRule) Reset() {
 	*x = QueueRule{}
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8092,7 +8235,7 @@ func (x *QueueRule) String() string {
 func (*QueueRule) ProtoMessage() {}
 
 func (x *QueueRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8105,7 +8248,7 @@ func (x *QueueRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRule.ProtoReflect.Descriptor instead.
 func (*QueueRule) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *QueueRule) GetPattern() string {
@@ -8223,7 +8366,7 @@ type QueueBudget struct {
 
 func (x *QueueBudget) Reset() {
 	*x = QueueBudget{}
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8235,7 +8378,7 @@ func (x *QueueBudget) String() string {
 func (*QueueBudget) ProtoMessage() {}
 
 func (x *QueueBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8248,7 +8391,7 @@ func (x *QueueBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueBudget.ProtoReflect.Descriptor instead.
 func (*QueueBudget) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *QueueBudget) GetName() string {
@@ -8299,7 +8442,7 @@ type Spending struct {
 
 func (x *Spending) Reset() {
 	*x = Spending{}
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8311,7 +8454,7 @@ func (x *Spending) String() string {
 func (*Spending) ProtoMessage() {}
 
 func (x *Spending) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8324,7 +8467,7 @@ func (x *Spending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spending.ProtoReflect.Descriptor instead.
 func (*Spending) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Spending) GetBudget() *QueueBudget {
@@ -8455,7 +8598,7 @@ type Spent struct {
 
 func (x *Spent) Reset() {
 	*x = Spent{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8467,7 +8610,7 @@ func (x *Spent) String() string {
 func (*Spent) ProtoMessage() {}
 
 func (x *Spent) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8480,7 +8623,7 @@ func (x *Spent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spent.ProtoReflect.Descriptor instead.
 func (*Spent) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Spent) GetTMs() int64 {
@@ -8536,7 +8679,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8548,7 +8691,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8561,7 +8704,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Grants) GetTMs() int64 {
@@ -8593,7 +8736,7 @@ type Retried struct {
 
 func (x *Retried) Reset() {
 	*x = Retried{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8605,7 +8748,7 @@ func (x *Retried) String() string {
 func (*Retried) ProtoMessage() {}
 
 func (x *Retried) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8618,7 +8761,7 @@ func (x *Retried) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retried.ProtoReflect.Descriptor instead.
 func (*Retried) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Retried) GetBy() string {
@@ -8683,7 +8826,7 @@ type TriggerAdd struct {
 
 func (x *TriggerAdd) Reset() {
 	*x = TriggerAdd{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8695,7 +8838,7 @@ func (x *TriggerAdd) String() string {
 func (*TriggerAdd) ProtoMessage() {}
 
 func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8708,7 +8851,7 @@ func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerAdd.ProtoReflect.Descriptor instead.
 func (*TriggerAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *TriggerAdd) GetName() string {
@@ -8784,7 +8927,7 @@ type TriggerRemove struct {
 
 func (x *TriggerRemove) Reset() {
 	*x = TriggerRemove{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8796,7 +8939,7 @@ func (x *TriggerRemove) String() string {
 func (*TriggerRemove) ProtoMessage() {}
 
 func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8809,7 +8952,7 @@ func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerRemove.ProtoReflect.Descriptor instead.
 func (*TriggerRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *TriggerRemove) GetName() string {
@@ -8848,7 +8991,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8860,7 +9003,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8873,7 +9016,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Trigger) GetName() string {
@@ -9021,7 +9164,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9033,7 +9176,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9046,7 +9189,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Stall) GetSinceWallMs() int64 {
@@ -9126,7 +9269,7 @@ type StallNotices struct {
 
 func (x *StallNotices) Reset() {
 	*x = StallNotices{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9138,7 +9281,7 @@ func (x *StallNotices) String() string {
 func (*StallNotices) ProtoMessage() {}
 
 func (x *StallNotices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9151,7 +9294,7 @@ func (x *StallNotices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StallNotices.ProtoReflect.Descriptor instead.
 func (*StallNotices) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *StallNotices) GetCauses() []string {
@@ -9211,7 +9354,7 @@ type Firing struct {
 
 func (x *Firing) Reset() {
 	*x = Firing{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9223,7 +9366,7 @@ func (x *Firing) String() string {
 func (*Firing) ProtoMessage() {}
 
 func (x *Firing) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9236,7 +9379,7 @@ func (x *Firing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Firing.ProtoReflect.Descriptor instead.
 func (*Firing) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Firing) GetRev() uint64 {
@@ -9347,7 +9490,7 @@ type LockPaths struct {
 
 func (x *LockPaths) Reset() {
 	*x = LockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9359,7 +9502,7 @@ func (x *LockPaths) String() string {
 func (*LockPaths) ProtoMessage() {}
 
 func (x *LockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9372,7 +9515,7 @@ func (x *LockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
 func (*LockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *LockPaths) GetPaths() []string {
@@ -9417,7 +9560,7 @@ type UnlockPaths struct {
 
 func (x *UnlockPaths) Reset() {
 	*x = UnlockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9429,7 +9572,7 @@ func (x *UnlockPaths) String() string {
 func (*UnlockPaths) ProtoMessage() {}
 
 func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9442,7 +9585,7 @@ func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
 func (*UnlockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *UnlockPaths) GetPaths() []string {
@@ -9486,7 +9629,7 @@ type PathLock struct {
 
 func (x *PathLock) Reset() {
 	*x = PathLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9498,7 +9641,7 @@ func (x *PathLock) String() string {
 func (*PathLock) ProtoMessage() {}
 
 func (x *PathLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9511,7 +9654,7 @@ func (x *PathLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
 func (*PathLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *PathLock) GetPath() string {
@@ -9601,7 +9744,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9613,7 +9756,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9626,7 +9769,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -9649,7 +9792,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9661,7 +9804,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9674,7 +9817,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -9722,7 +9865,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9734,7 +9877,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9747,7 +9890,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -9774,7 +9917,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9786,7 +9929,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9799,7 +9942,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -9826,7 +9969,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9838,7 +9981,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9851,7 +9994,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -9879,7 +10022,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9891,7 +10034,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9904,7 +10047,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -9938,7 +10081,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9950,7 +10093,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9963,7 +10106,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -9999,7 +10142,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10011,7 +10154,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10024,7 +10167,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -10102,7 +10245,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10114,7 +10257,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10127,7 +10270,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -10167,7 +10310,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10179,7 +10322,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10192,7 +10335,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -10216,7 +10359,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10228,7 +10371,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10241,7 +10384,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -10299,7 +10442,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10311,7 +10454,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10324,7 +10467,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -10385,7 +10528,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10397,7 +10540,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10410,7 +10553,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Phase) GetId() string {
@@ -10572,7 +10715,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10584,7 +10727,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10597,7 +10740,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -10699,7 +10842,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10711,7 +10854,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10724,7 +10867,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -10887,7 +11030,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10899,7 +11042,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10912,7 +11055,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -11028,7 +11171,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11040,7 +11183,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11053,7 +11196,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -11217,7 +11360,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11229,7 +11372,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11242,7 +11385,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Entry) GetKey() string {
@@ -11431,7 +11574,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11443,7 +11586,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11456,7 +11599,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -11534,7 +11677,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11546,7 +11689,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11559,7 +11702,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Readers) GetRef() string {
@@ -11599,7 +11742,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11611,7 +11754,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11624,7 +11767,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -11695,7 +11838,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11707,7 +11850,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11720,7 +11863,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -11760,7 +11903,7 @@ type InputNotes struct {
 
 func (x *InputNotes) Reset() {
 	*x = InputNotes{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11772,7 +11915,7 @@ func (x *InputNotes) String() string {
 func (*InputNotes) ProtoMessage() {}
 
 func (x *InputNotes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11785,7 +11928,7 @@ func (x *InputNotes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputNotes.ProtoReflect.Descriptor instead.
 func (*InputNotes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *InputNotes) GetMarks() []*Mark {
@@ -11851,7 +11994,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11863,7 +12006,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11876,7 +12019,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Mark) GetRef() string {
@@ -11941,7 +12084,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11953,7 +12096,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11966,7 +12109,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Previous) GetOwner() string {
@@ -12161,7 +12304,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12173,7 +12316,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12186,7 +12329,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Lease) GetKey() string {
@@ -12663,7 +12806,7 @@ type Rounds struct {
 
 func (x *Rounds) Reset() {
 	*x = Rounds{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12675,7 +12818,7 @@ func (x *Rounds) String() string {
 func (*Rounds) ProtoMessage() {}
 
 func (x *Rounds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12688,7 +12831,7 @@ func (x *Rounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rounds.ProtoReflect.Descriptor instead.
 func (*Rounds) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Rounds) GetCount() uint32 {
@@ -12752,7 +12895,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12764,7 +12907,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12777,7 +12920,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Lineage) GetEvent() TriggerEvent {
@@ -12988,7 +13131,7 @@ type InputGaps struct {
 
 func (x *InputGaps) Reset() {
 	*x = InputGaps{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13000,7 +13143,7 @@ func (x *InputGaps) String() string {
 func (*InputGaps) ProtoMessage() {}
 
 func (x *InputGaps) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13013,7 +13156,7 @@ func (x *InputGaps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputGaps.ProtoReflect.Descriptor instead.
 func (*InputGaps) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *InputGaps) GetGone() uint64 {
@@ -13079,7 +13222,7 @@ type PatternRuns struct {
 
 func (x *PatternRuns) Reset() {
 	*x = PatternRuns{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13091,7 +13234,7 @@ func (x *PatternRuns) String() string {
 func (*PatternRuns) ProtoMessage() {}
 
 func (x *PatternRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13104,7 +13247,7 @@ func (x *PatternRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRuns.ProtoReflect.Descriptor instead.
 func (*PatternRuns) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *PatternRuns) GetPattern() string {
@@ -13151,7 +13294,7 @@ type PatternRun struct {
 
 func (x *PatternRun) Reset() {
 	*x = PatternRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13163,7 +13306,7 @@ func (x *PatternRun) String() string {
 func (*PatternRun) ProtoMessage() {}
 
 func (x *PatternRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13176,7 +13319,7 @@ func (x *PatternRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRun.ProtoReflect.Descriptor instead.
 func (*PatternRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *PatternRun) GetFromPos() uint64 {
@@ -13250,7 +13393,7 @@ type Ancestry struct {
 
 func (x *Ancestry) Reset() {
 	*x = Ancestry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13262,7 +13405,7 @@ func (x *Ancestry) String() string {
 func (*Ancestry) ProtoMessage() {}
 
 func (x *Ancestry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13275,7 +13418,7 @@ func (x *Ancestry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestry.ProtoReflect.Descriptor instead.
 func (*Ancestry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Ancestry) GetRef() string {
@@ -13330,7 +13473,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13342,7 +13485,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13355,7 +13498,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Ended) GetKey() string {
@@ -13443,7 +13586,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13455,7 +13598,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13468,7 +13611,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Loop) GetId() string {
@@ -13643,7 +13786,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13655,7 +13798,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13668,7 +13811,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -13810,7 +13953,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13822,7 +13965,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13835,7 +13978,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Kept) GetId() string {
@@ -14000,7 +14143,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14012,7 +14155,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14025,7 +14168,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -14237,7 +14380,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14249,7 +14392,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14262,7 +14405,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Node) GetId() string {
@@ -14362,7 +14505,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14374,7 +14517,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14387,7 +14530,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -14449,7 +14592,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14461,7 +14604,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14474,7 +14617,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -14608,7 +14751,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14620,7 +14763,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14633,7 +14776,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -14774,7 +14917,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14786,7 +14929,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14799,7 +14942,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Usage) GetPattern() string {
@@ -14880,7 +15023,7 @@ type DaySeries struct {
 
 func (x *DaySeries) Reset() {
 	*x = DaySeries{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14892,7 +15035,7 @@ func (x *DaySeries) String() string {
 func (*DaySeries) ProtoMessage() {}
 
 func (x *DaySeries) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14905,7 +15048,7 @@ func (x *DaySeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaySeries.ProtoReflect.Descriptor instead.
 func (*DaySeries) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *DaySeries) GetPattern() string {
@@ -14962,7 +15105,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14974,7 +15117,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14987,7 +15130,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -15022,7 +15165,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15034,7 +15177,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15047,7 +15190,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -15082,7 +15225,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15094,7 +15237,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15107,7 +15250,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -15197,7 +15340,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15209,7 +15352,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15222,7 +15365,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -15387,7 +15530,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15399,7 +15542,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15412,7 +15555,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Steered) GetId() string {
@@ -15476,7 +15619,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15488,7 +15631,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15501,7 +15644,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -15660,14 +15803,15 @@ type Result struct {
 	LargestBoard      string `protobuf:"bytes,162,opt,name=largest_board,json=largestBoard,proto3" json:"largest_board,omitempty"`
 	LargestBoardBytes uint64 `protobuf:"varint,163,opt,name=largest_board_bytes,json=largestBoardBytes,proto3" json:"largest_board_bytes,omitempty"`
 	// The append asked to be unique, but its namespace does not compare values. The node that answers sets this.
-	NotUnique     bool `protobuf:"varint,164,opt,name=not_unique,json=notUnique,proto3" json:"not_unique,omitempty"`
+	NotUnique     bool          `protobuf:"varint,164,opt,name=not_unique,json=notUnique,proto3" json:"not_unique,omitempty"`
+	Listed        []*ListedItem `protobuf:"bytes,170,rep,name=listed,proto3" json:"listed,omitempty"` // a dry run with Selection.list; a replayed answer lacks it (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15679,7 +15823,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15692,7 +15836,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -16248,6 +16392,13 @@ func (x *Result) GetNotUnique() bool {
 	return false
 }
 
+func (x *Result) GetListed() []*ListedItem {
+	if x != nil {
+		return x.Listed
+	}
+	return nil
+}
+
 // Tally counts what an Enqueue, a Purge or a steering command did.
 type Tally struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -16276,7 +16427,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16288,7 +16439,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16301,7 +16452,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -16449,7 +16600,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16461,7 +16612,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16474,7 +16625,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Need) GetKey() string {
@@ -16509,7 +16660,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16521,7 +16672,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16534,7 +16685,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -16572,7 +16723,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16584,7 +16735,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16597,7 +16748,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -16674,7 +16825,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16686,7 +16837,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16699,7 +16850,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *BoardHead) GetName() string {
@@ -16928,7 +17079,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16940,7 +17091,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16953,7 +17104,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Execution) GetId() string {
@@ -17018,7 +17169,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17030,7 +17181,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17043,7 +17194,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -17102,7 +17253,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17114,7 +17265,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17127,7 +17278,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -17276,7 +17427,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17288,7 +17439,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17301,7 +17452,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -17343,7 +17494,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17355,7 +17506,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17368,7 +17519,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -17396,7 +17547,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17408,7 +17559,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17421,7 +17572,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -17510,7 +17661,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17522,7 +17673,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17535,7 +17686,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -18357,7 +18508,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18369,7 +18520,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18382,7 +18533,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Job) GetId() uint64 {
@@ -18426,7 +18577,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18438,7 +18589,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18451,7 +18602,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Floor) GetKey() string {
@@ -18486,7 +18637,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18498,7 +18649,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18511,7 +18662,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -18540,7 +18691,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18552,7 +18703,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18565,7 +18716,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -19103,7 +19254,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\x12\x17\n" +
 	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12!\n" +
 	"\fkeep_results\x18\x06 \x01(\bR\vkeepResults\x12\x1c\n" +
-	"\tcancelled\x18\a \x01(\bR\tcancelled\"\xd9\x01\n" +
+	"\tcancelled\x18\a \x01(\bR\tcancelled\"\x83\x02\n" +
 	"\tSelection\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12:\n" +
@@ -19111,7 +19262,23 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x1a\n" +
 	"\tup_to_rev\x18\x05 \x01(\x04R\aupToRev\x12\x17\n" +
 	"\adry_run\x18\x06 \x01(\bR\x06dryRun\x12\x19\n" +
-	"\bnext_key\x18\a \x01(\tR\anextKey\"\x96\x01\n" +
+	"\bnext_key\x18\a \x01(\tR\anextKey\x12\x12\n" +
+	"\x04list\x18\b \x01(\bR\x04list\x12\x14\n" +
+	"\x05etags\x18\t \x03(\rR\x05etags\"\xa1\x02\n" +
+	"\n" +
+	"ListedItem\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
+	"\x04etag\x18\x02 \x01(\rR\x04etag\x12=\n" +
+	"\x06effect\x18\x03 \x01(\x0e2%.raftboard.board.v1.ListedItem.EffectR\x06effect\"\xad\x01\n" +
+	"\x06Effect\x12\x16\n" +
+	"\x12EFFECT_UNSPECIFIED\x10\x00\x12\x12\n" +
+	"\x0eEFFECT_CHANGED\x10\x01\x12\x14\n" +
+	"\x10EFFECT_DEPENDENT\x10\x02\x12\x10\n" +
+	"\fEFFECT_CHILD\x10\x03\x12\x11\n" +
+	"\rEFFECT_SOURCE\x10\x04\x12\x13\n" +
+	"\x0fEFFECT_OUTDATED\x10\x05\x12\x14\n" +
+	"\x10EFFECT_WITHDRAWN\x10\x06\x12\x11\n" +
+	"\rEFFECT_ASLEEP\x10\a\"\x96\x01\n" +
 	"\vCancelItems\x123\n" +
 	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1e\n" +
@@ -20070,7 +20237,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\x8e\x16\n" +
+	" \x01(\x04R\bassigned\"\xc7\x16\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -20166,7 +20333,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rlargest_board\x18\xa2\x01 \x01(\tR\flargestBoard\x12/\n" +
 	"\x13largest_board_bytes\x18\xa3\x01 \x01(\x04R\x11largestBoardBytes\x12\x1e\n" +
 	"\n" +
-	"not_unique\x18\xa4\x01 \x01(\bR\tnotUniqueB\x0f\n" +
+	"not_unique\x18\xa4\x01 \x01(\bR\tnotUnique\x127\n" +
+	"\x06listed\x18\xaa\x01 \x03(\v2\x1e.raftboard.board.v1.ListedItemR\x06listedB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
 	"_failed_op\"\xad\x04\n" +
@@ -20642,8 +20810,8 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_board_proto_rawDescData
 }
 
-var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 18)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 145)
+var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 19)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 146)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -20661,533 +20829,537 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(Proposed)(0),            // 13: raftboard.board.v1.Proposed
 	(AuditOperation)(0),      // 14: raftboard.board.v1.AuditOperation
 	(AuditStatus)(0),         // 15: raftboard.board.v1.AuditStatus
-	(Lineage_Withdrawn)(0),   // 16: raftboard.board.v1.Lineage.Withdrawn
-	(FollowUp_Kind)(0),       // 17: raftboard.board.v1.FollowUp.Kind
-	(*Actor)(nil),            // 18: raftboard.board.v1.Actor
-	(*Credential)(nil),       // 19: raftboard.board.v1.Credential
-	(*Stamp)(nil),            // 20: raftboard.board.v1.Stamp
-	(*Batch)(nil),            // 21: raftboard.board.v1.Batch
-	(*Command)(nil),          // 22: raftboard.board.v1.Command
-	(*Hooked)(nil),           // 23: raftboard.board.v1.Hooked
-	(*Lead)(nil),             // 24: raftboard.board.v1.Lead
-	(*Tick)(nil),             // 25: raftboard.board.v1.Tick
-	(*Level)(nil),            // 26: raftboard.board.v1.Level
-	(*NodePut)(nil),          // 27: raftboard.board.v1.NodePut
-	(*NodeDrop)(nil),         // 28: raftboard.board.v1.NodeDrop
-	(*ClusterSet)(nil),       // 29: raftboard.board.v1.ClusterSet
-	(*CredentialPut)(nil),    // 30: raftboard.board.v1.CredentialPut
-	(*CredentialRevoke)(nil), // 31: raftboard.board.v1.CredentialRevoke
-	(*ForgetLanes)(nil),      // 32: raftboard.board.v1.ForgetLanes
-	(*BoardCreate)(nil),      // 33: raftboard.board.v1.BoardCreate
-	(*BoardSet)(nil),         // 34: raftboard.board.v1.BoardSet
-	(*BoardCompact)(nil),     // 35: raftboard.board.v1.BoardCompact
-	(*BoardDelete)(nil),      // 36: raftboard.board.v1.BoardDelete
-	(*BoardFork)(nil),        // 37: raftboard.board.v1.BoardFork
-	(*BoardClose)(nil),       // 38: raftboard.board.v1.BoardClose
-	(*RestorePart)(nil),      // 39: raftboard.board.v1.RestorePart
-	(*BoardRestore)(nil),     // 40: raftboard.board.v1.BoardRestore
-	(*ExecutionBegin)(nil),   // 41: raftboard.board.v1.ExecutionBegin
-	(*LoopOpen)(nil),         // 42: raftboard.board.v1.LoopOpen
-	(*LoopRenewal)(nil),      // 43: raftboard.board.v1.LoopRenewal
-	(*LeaseRef)(nil),         // 44: raftboard.board.v1.LeaseRef
-	(*LoopKeepalive)(nil),    // 45: raftboard.board.v1.LoopKeepalive
-	(*LoopClose)(nil),        // 46: raftboard.board.v1.LoopClose
-	(*Set)(nil),              // 47: raftboard.board.v1.Set
-	(*Append)(nil),           // 48: raftboard.board.v1.Append
-	(*Delete)(nil),           // 49: raftboard.board.v1.Delete
-	(*Guard)(nil),            // 50: raftboard.board.v1.Guard
-	(*VersionIs)(nil),        // 51: raftboard.board.v1.VersionIs
-	(*TxnOp)(nil),            // 52: raftboard.board.v1.TxnOp
-	(*Txn)(nil),              // 53: raftboard.board.v1.Txn
-	(*Invalidate)(nil),       // 54: raftboard.board.v1.Invalidate
-	(*Receipts)(nil),         // 55: raftboard.board.v1.Receipts
-	(*Receipt)(nil),          // 56: raftboard.board.v1.Receipt
-	(*ReportConflict)(nil),   // 57: raftboard.board.v1.ReportConflict
-	(*Claim)(nil),            // 58: raftboard.board.v1.Claim
-	(*ClaimNext)(nil),        // 59: raftboard.board.v1.ClaimNext
-	(*WaitCancel)(nil),       // 60: raftboard.board.v1.WaitCancel
-	(*Heartbeat)(nil),        // 61: raftboard.board.v1.Heartbeat
-	(*Release)(nil),          // 62: raftboard.board.v1.Release
-	(*Complete)(nil),         // 63: raftboard.board.v1.Complete
-	(*Fail)(nil),             // 64: raftboard.board.v1.Fail
-	(*WorkBatch)(nil),        // 65: raftboard.board.v1.WorkBatch
-	(*WorkStep)(nil),         // 66: raftboard.board.v1.WorkStep
-	(*Reopen)(nil),           // 67: raftboard.board.v1.Reopen
-	(*ForceRelease)(nil),     // 68: raftboard.board.v1.ForceRelease
-	(*Unpark)(nil),           // 69: raftboard.board.v1.Unpark
-	(*Enqueue)(nil),          // 70: raftboard.board.v1.Enqueue
-	(*Item)(nil),             // 71: raftboard.board.v1.Item
-	(*Backlog)(nil),          // 72: raftboard.board.v1.Backlog
-	(*Purge)(nil),            // 73: raftboard.board.v1.Purge
-	(*Selection)(nil),        // 74: raftboard.board.v1.Selection
-	(*CancelItems)(nil),      // 75: raftboard.board.v1.CancelItems
-	(*RetryItems)(nil),       // 76: raftboard.board.v1.RetryItems
-	(*EditItems)(nil),        // 77: raftboard.board.v1.EditItems
-	(*KeyList)(nil),          // 78: raftboard.board.v1.KeyList
-	(*GroupTurn)(nil),        // 79: raftboard.board.v1.GroupTurn
-	(*QueueSet)(nil),         // 80: raftboard.board.v1.QueueSet
-	(*Rate)(nil),             // 81: raftboard.board.v1.Rate
-	(*QueueRule)(nil),        // 82: raftboard.board.v1.QueueRule
-	(*QueueBudget)(nil),      // 83: raftboard.board.v1.QueueBudget
-	(*Spending)(nil),         // 84: raftboard.board.v1.Spending
-	(*Spent)(nil),            // 85: raftboard.board.v1.Spent
-	(*Grants)(nil),           // 86: raftboard.board.v1.Grants
-	(*Retried)(nil),          // 87: raftboard.board.v1.Retried
-	(*TriggerAdd)(nil),       // 88: raftboard.board.v1.TriggerAdd
-	(*TriggerRemove)(nil),    // 89: raftboard.board.v1.TriggerRemove
-	(*Trigger)(nil),          // 90: raftboard.board.v1.Trigger
-	(*Stall)(nil),            // 91: raftboard.board.v1.Stall
-	(*StallNotices)(nil),     // 92: raftboard.board.v1.StallNotices
-	(*Firing)(nil),           // 93: raftboard.board.v1.Firing
-	(*LockPaths)(nil),        // 94: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 95: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 96: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 97: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 98: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 99: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 100: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 101: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 102: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 103: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 104: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 105: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 106: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 107: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 108: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 109: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 110: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 111: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 112: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 113: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 114: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 115: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 116: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 117: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 118: raftboard.board.v1.ReadPair
-	(*InputNotes)(nil),       // 119: raftboard.board.v1.InputNotes
-	(*Mark)(nil),             // 120: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 121: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 122: raftboard.board.v1.Lease
-	(*Rounds)(nil),           // 123: raftboard.board.v1.Rounds
-	(*Lineage)(nil),          // 124: raftboard.board.v1.Lineage
-	(*InputGaps)(nil),        // 125: raftboard.board.v1.InputGaps
-	(*PatternRuns)(nil),      // 126: raftboard.board.v1.PatternRuns
-	(*PatternRun)(nil),       // 127: raftboard.board.v1.PatternRun
-	(*Ancestry)(nil),         // 128: raftboard.board.v1.Ancestry
-	(*Ended)(nil),            // 129: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 130: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 131: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 132: raftboard.board.v1.Kept
-	(*Event)(nil),            // 133: raftboard.board.v1.Event
-	(*Node)(nil),             // 134: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 135: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 136: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 137: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 138: raftboard.board.v1.Usage
-	(*DaySeries)(nil),        // 139: raftboard.board.v1.DaySeries
-	(*Removed)(nil),          // 140: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 141: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 142: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 143: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 144: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 145: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 146: raftboard.board.v1.Result
-	(*Tally)(nil),            // 147: raftboard.board.v1.Tally
-	(*Need)(nil),             // 148: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 149: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 150: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 151: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 152: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 153: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 154: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 155: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 156: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 157: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 158: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 159: raftboard.board.v1.Job
-	(*Floor)(nil),            // 160: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 161: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 162: raftboard.board.v1.Wording
-	(*Report)(nil),           // 163: raftboard.board.v1.Report
-	(*Post)(nil),             // 164: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 165: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 166: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 167: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 168: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 169: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 170: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 171: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 172: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 173: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 174: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 175: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 176: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 177: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 178: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 179: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 180: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 181: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 182: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 183: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 184: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 185: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 186: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 187: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 188: raftboard.board.v1.AttachmentSweep
-	(*StoreSteps)(nil),       // 189: raftboard.board.v1.StoreSteps
-	(*AddCounts)(nil),        // 190: raftboard.board.v1.AddCounts
-	(*ScheduleDue)(nil),      // 191: raftboard.board.v1.ScheduleDue
-	(*WaitFor)(nil),          // 192: raftboard.board.v1.WaitFor
-	(*RepeatChildren)(nil),   // 193: raftboard.board.v1.RepeatChildren
-	(*LendBudget)(nil),       // 194: raftboard.board.v1.LendBudget
-	(*Process)(nil),          // 195: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 196: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 197: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 198: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 199: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 200: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 201: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 202: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 203: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 204: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 205: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 206: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 207: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 208: raftboard.board.v1.Watermark
-	(*File)(nil),             // 209: raftboard.board.v1.File
-	(*FileChange)(nil),       // 210: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 211: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 212: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 213: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 214: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 215: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 216: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 217: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 218: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 219: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 220: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 221: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 222: raftboard.board.v1.Awaited
-	(*AskedKeys)(nil),        // 223: raftboard.board.v1.AskedKeys
+	(ListedItem_Effect)(0),   // 16: raftboard.board.v1.ListedItem.Effect
+	(Lineage_Withdrawn)(0),   // 17: raftboard.board.v1.Lineage.Withdrawn
+	(FollowUp_Kind)(0),       // 18: raftboard.board.v1.FollowUp.Kind
+	(*Actor)(nil),            // 19: raftboard.board.v1.Actor
+	(*Credential)(nil),       // 20: raftboard.board.v1.Credential
+	(*Stamp)(nil),            // 21: raftboard.board.v1.Stamp
+	(*Batch)(nil),            // 22: raftboard.board.v1.Batch
+	(*Command)(nil),          // 23: raftboard.board.v1.Command
+	(*Hooked)(nil),           // 24: raftboard.board.v1.Hooked
+	(*Lead)(nil),             // 25: raftboard.board.v1.Lead
+	(*Tick)(nil),             // 26: raftboard.board.v1.Tick
+	(*Level)(nil),            // 27: raftboard.board.v1.Level
+	(*NodePut)(nil),          // 28: raftboard.board.v1.NodePut
+	(*NodeDrop)(nil),         // 29: raftboard.board.v1.NodeDrop
+	(*ClusterSet)(nil),       // 30: raftboard.board.v1.ClusterSet
+	(*CredentialPut)(nil),    // 31: raftboard.board.v1.CredentialPut
+	(*CredentialRevoke)(nil), // 32: raftboard.board.v1.CredentialRevoke
+	(*ForgetLanes)(nil),      // 33: raftboard.board.v1.ForgetLanes
+	(*BoardCreate)(nil),      // 34: raftboard.board.v1.BoardCreate
+	(*BoardSet)(nil),         // 35: raftboard.board.v1.BoardSet
+	(*BoardCompact)(nil),     // 36: raftboard.board.v1.BoardCompact
+	(*BoardDelete)(nil),      // 37: raftboard.board.v1.BoardDelete
+	(*BoardFork)(nil),        // 38: raftboard.board.v1.BoardFork
+	(*BoardClose)(nil),       // 39: raftboard.board.v1.BoardClose
+	(*RestorePart)(nil),      // 40: raftboard.board.v1.RestorePart
+	(*BoardRestore)(nil),     // 41: raftboard.board.v1.BoardRestore
+	(*ExecutionBegin)(nil),   // 42: raftboard.board.v1.ExecutionBegin
+	(*LoopOpen)(nil),         // 43: raftboard.board.v1.LoopOpen
+	(*LoopRenewal)(nil),      // 44: raftboard.board.v1.LoopRenewal
+	(*LeaseRef)(nil),         // 45: raftboard.board.v1.LeaseRef
+	(*LoopKeepalive)(nil),    // 46: raftboard.board.v1.LoopKeepalive
+	(*LoopClose)(nil),        // 47: raftboard.board.v1.LoopClose
+	(*Set)(nil),              // 48: raftboard.board.v1.Set
+	(*Append)(nil),           // 49: raftboard.board.v1.Append
+	(*Delete)(nil),           // 50: raftboard.board.v1.Delete
+	(*Guard)(nil),            // 51: raftboard.board.v1.Guard
+	(*VersionIs)(nil),        // 52: raftboard.board.v1.VersionIs
+	(*TxnOp)(nil),            // 53: raftboard.board.v1.TxnOp
+	(*Txn)(nil),              // 54: raftboard.board.v1.Txn
+	(*Invalidate)(nil),       // 55: raftboard.board.v1.Invalidate
+	(*Receipts)(nil),         // 56: raftboard.board.v1.Receipts
+	(*Receipt)(nil),          // 57: raftboard.board.v1.Receipt
+	(*ReportConflict)(nil),   // 58: raftboard.board.v1.ReportConflict
+	(*Claim)(nil),            // 59: raftboard.board.v1.Claim
+	(*ClaimNext)(nil),        // 60: raftboard.board.v1.ClaimNext
+	(*WaitCancel)(nil),       // 61: raftboard.board.v1.WaitCancel
+	(*Heartbeat)(nil),        // 62: raftboard.board.v1.Heartbeat
+	(*Release)(nil),          // 63: raftboard.board.v1.Release
+	(*Complete)(nil),         // 64: raftboard.board.v1.Complete
+	(*Fail)(nil),             // 65: raftboard.board.v1.Fail
+	(*WorkBatch)(nil),        // 66: raftboard.board.v1.WorkBatch
+	(*WorkStep)(nil),         // 67: raftboard.board.v1.WorkStep
+	(*Reopen)(nil),           // 68: raftboard.board.v1.Reopen
+	(*ForceRelease)(nil),     // 69: raftboard.board.v1.ForceRelease
+	(*Unpark)(nil),           // 70: raftboard.board.v1.Unpark
+	(*Enqueue)(nil),          // 71: raftboard.board.v1.Enqueue
+	(*Item)(nil),             // 72: raftboard.board.v1.Item
+	(*Backlog)(nil),          // 73: raftboard.board.v1.Backlog
+	(*Purge)(nil),            // 74: raftboard.board.v1.Purge
+	(*Selection)(nil),        // 75: raftboard.board.v1.Selection
+	(*ListedItem)(nil),       // 76: raftboard.board.v1.ListedItem
+	(*CancelItems)(nil),      // 77: raftboard.board.v1.CancelItems
+	(*RetryItems)(nil),       // 78: raftboard.board.v1.RetryItems
+	(*EditItems)(nil),        // 79: raftboard.board.v1.EditItems
+	(*KeyList)(nil),          // 80: raftboard.board.v1.KeyList
+	(*GroupTurn)(nil),        // 81: raftboard.board.v1.GroupTurn
+	(*QueueSet)(nil),         // 82: raftboard.board.v1.QueueSet
+	(*Rate)(nil),             // 83: raftboard.board.v1.Rate
+	(*QueueRule)(nil),        // 84: raftboard.board.v1.QueueRule
+	(*QueueBudget)(nil),      // 85: raftboard.board.v1.QueueBudget
+	(*Spending)(nil),         // 86: raftboard.board.v1.Spending
+	(*Spent)(nil),            // 87: raftboard.board.v1.Spent
+	(*Grants)(nil),           // 88: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 89: raftboard.board.v1.Retried
+	(*TriggerAdd)(nil),       // 90: raftboard.board.v1.TriggerAdd
+	(*TriggerRemove)(nil),    // 91: raftboard.board.v1.TriggerRemove
+	(*Trigger)(nil),          // 92: raftboard.board.v1.Trigger
+	(*Stall)(nil),            // 93: raftboard.board.v1.Stall
+	(*StallNotices)(nil),     // 94: raftboard.board.v1.StallNotices
+	(*Firing)(nil),           // 95: raftboard.board.v1.Firing
+	(*LockPaths)(nil),        // 96: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 97: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 98: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 99: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 100: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 101: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 102: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 103: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 104: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 105: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 106: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 107: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 108: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 109: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 110: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 111: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 112: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 113: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 114: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 115: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 116: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 117: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 118: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 119: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 120: raftboard.board.v1.ReadPair
+	(*InputNotes)(nil),       // 121: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 122: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 123: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 124: raftboard.board.v1.Lease
+	(*Rounds)(nil),           // 125: raftboard.board.v1.Rounds
+	(*Lineage)(nil),          // 126: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 127: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 128: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 129: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 130: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 131: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 132: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 133: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 134: raftboard.board.v1.Kept
+	(*Event)(nil),            // 135: raftboard.board.v1.Event
+	(*Node)(nil),             // 136: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 137: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 138: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 139: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 140: raftboard.board.v1.Usage
+	(*DaySeries)(nil),        // 141: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 142: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 143: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 144: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 145: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 146: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 147: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 148: raftboard.board.v1.Result
+	(*Tally)(nil),            // 149: raftboard.board.v1.Tally
+	(*Need)(nil),             // 150: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 151: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 152: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 153: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 154: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 155: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 156: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 157: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 158: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 159: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 160: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 161: raftboard.board.v1.Job
+	(*Floor)(nil),            // 162: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 163: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 164: raftboard.board.v1.Wording
+	(*Report)(nil),           // 165: raftboard.board.v1.Report
+	(*Post)(nil),             // 166: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 167: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 168: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 169: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 170: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 171: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 172: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 173: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 174: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 175: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 176: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 177: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 178: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 179: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 180: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 181: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 182: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 183: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 184: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 185: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 186: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 187: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 188: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 189: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 190: raftboard.board.v1.AttachmentSweep
+	(*StoreSteps)(nil),       // 191: raftboard.board.v1.StoreSteps
+	(*AddCounts)(nil),        // 192: raftboard.board.v1.AddCounts
+	(*ScheduleDue)(nil),      // 193: raftboard.board.v1.ScheduleDue
+	(*WaitFor)(nil),          // 194: raftboard.board.v1.WaitFor
+	(*RepeatChildren)(nil),   // 195: raftboard.board.v1.RepeatChildren
+	(*LendBudget)(nil),       // 196: raftboard.board.v1.LendBudget
+	(*Process)(nil),          // 197: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 198: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 199: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 200: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 201: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 202: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 203: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 204: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 205: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 206: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 207: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 208: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 209: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 210: raftboard.board.v1.Watermark
+	(*File)(nil),             // 211: raftboard.board.v1.File
+	(*FileChange)(nil),       // 212: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 213: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 214: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 215: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 216: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 217: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 218: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 219: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 220: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 221: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 222: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 223: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 224: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 225: raftboard.board.v1.AskedKeys
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
 	0,   // 1: raftboard.board.v1.Credential.roles:type_name -> raftboard.board.v1.Role
-	20,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
-	22,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
-	18,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
-	23,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	163, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
-	24,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
-	25,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
-	26,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
-	27,  // 10: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
-	28,  // 11: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
-	29,  // 12: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	33,  // 13: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	34,  // 14: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	35,  // 15: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	36,  // 16: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	37,  // 17: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	38,  // 18: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	39,  // 19: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	40,  // 20: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
-	30,  // 21: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
-	31,  // 22: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	32,  // 23: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
-	42,  // 24: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	45,  // 25: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	46,  // 26: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	41,  // 27: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	47,  // 28: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	48,  // 29: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	49,  // 30: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	53,  // 31: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	57,  // 32: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	54,  // 33: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	55,  // 34: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	58,  // 35: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	59,  // 36: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	61,  // 37: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	62,  // 38: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	63,  // 39: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	64,  // 40: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	67,  // 41: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	68,  // 42: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	69,  // 43: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	60,  // 44: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	70,  // 45: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	73,  // 46: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	97,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	101, // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	102, // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	103, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	104, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	105, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	106, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	107, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	108, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	164, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	165, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	166, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	167, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	168, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	169, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	170, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	171, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	172, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	173, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	174, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	175, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	176, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	177, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	178, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	179, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	180, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	181, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	182, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	75,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	76,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	77,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	80,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	94,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	95,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	183, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
-	65,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	88,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
-	89,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	163, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	184, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	185, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	186, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	187, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	188, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	189, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	190, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
-	191, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
-	192, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
-	193, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
-	194, // 96: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
-	134, // 97: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	19,  // 98: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	113, // 99: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	113, // 100: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	195, // 101: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	43,  // 102: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	44,  // 103: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	44,  // 104: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	44,  // 105: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	196, // 106: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	44,  // 107: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	44,  // 108: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	196, // 109: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	51,  // 110: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	44,  // 111: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	47,  // 112: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	48,  // 113: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	49,  // 114: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	58,  // 115: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	62,  // 116: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	63,  // 117: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	64,  // 118: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	104, // 119: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	164, // 120: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	172, // 121: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	173, // 122: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	174, // 123: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	175, // 124: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	176, // 125: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	177, // 126: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	184, // 127: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	185, // 128: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	50,  // 129: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	52,  // 130: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	56,  // 131: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	197, // 132: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	59,  // 133: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	196, // 134: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	198, // 135: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	66,  // 136: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	63,  // 137: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	64,  // 138: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	62,  // 139: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	59,  // 140: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	71,  // 141: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	72,  // 142: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	44,  // 143: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	196, // 144: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	21,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
+	23,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
+	19,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
+	24,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
+	165, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	25,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
+	26,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
+	27,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
+	28,  // 10: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
+	29,  // 11: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
+	30,  // 12: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
+	34,  // 13: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	35,  // 14: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	36,  // 15: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	37,  // 16: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	38,  // 17: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	39,  // 18: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	40,  // 19: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	41,  // 20: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	31,  // 21: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
+	32,  // 22: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
+	33,  // 23: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
+	43,  // 24: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	46,  // 25: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	47,  // 26: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	42,  // 27: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	48,  // 28: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	49,  // 29: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	50,  // 30: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	54,  // 31: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	58,  // 32: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	55,  // 33: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	56,  // 34: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	59,  // 35: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	60,  // 36: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	62,  // 37: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	63,  // 38: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	64,  // 39: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	65,  // 40: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	68,  // 41: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	69,  // 42: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	70,  // 43: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	61,  // 44: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	71,  // 45: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	74,  // 46: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	99,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	103, // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	104, // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	105, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	106, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	107, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	108, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	109, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	110, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	166, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	167, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	168, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	169, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	170, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	171, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	172, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	173, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	174, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	175, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	176, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	177, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	178, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	179, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	180, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	181, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	182, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	183, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	184, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	77,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	78,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	79,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	82,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	96,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	97,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	185, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	66,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
+	90,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	91,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	165, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	186, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	187, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	188, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	189, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	190, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	191, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	192, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
+	193, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
+	194, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
+	195, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
+	196, // 96: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
+	136, // 97: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	20,  // 98: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	115, // 99: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	115, // 100: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	197, // 101: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	44,  // 102: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	45,  // 103: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 104: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 105: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	198, // 106: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	45,  // 107: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 108: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	198, // 109: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	52,  // 110: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	45,  // 111: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	48,  // 112: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	49,  // 113: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	50,  // 114: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	59,  // 115: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	63,  // 116: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	64,  // 117: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	65,  // 118: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	106, // 119: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	166, // 120: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	174, // 121: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	175, // 122: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	176, // 123: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	177, // 124: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	178, // 125: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	179, // 126: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	186, // 127: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	187, // 128: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	51,  // 129: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	53,  // 130: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	57,  // 131: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	199, // 132: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	60,  // 133: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	198, // 134: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	200, // 135: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	67,  // 136: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	64,  // 137: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	65,  // 138: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	63,  // 139: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	60,  // 140: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	72,  // 141: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	73,  // 142: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	45,  // 143: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	198, // 144: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 145: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 146: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	74,  // 147: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	74,  // 148: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	74,  // 149: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	78,  // 150: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	78,  // 151: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	199, // 152: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	81,  // 153: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	83,  // 154: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	200, // 155: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	83,  // 156: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
-	81,  // 157: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	86,  // 158: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	84,  // 159: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	83,  // 160: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	85,  // 161: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 162: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	201, // 163: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 164: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	91,  // 165: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	201, // 166: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	202, // 167: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	92,  // 168: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	90,  // 169: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	196, // 170: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	124, // 171: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	44,  // 172: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	98,  // 173: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	99,  // 174: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	100, // 175: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	44,  // 176: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	100, // 177: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 178: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 179: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	99,  // 180: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	100, // 181: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 182: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	112, // 183: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	203, // 184: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 185: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	44,  // 186: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	196, // 187: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	117, // 188: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	120, // 189: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	125, // 190: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	115, // 191: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 192: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 193: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 194: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	121, // 195: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	87,  // 196: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	124, // 197: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	204, // 198: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	123, // 199: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 200: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	125, // 201: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	16,  // 202: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	127, // 203: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 204: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 205: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	129, // 206: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	195, // 207: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	58,  // 208: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	59,  // 209: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	180, // 210: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	94,  // 211: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 212: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 213: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 214: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 215: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 216: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 217: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	135, // 218: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	134, // 219: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	19,  // 220: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	72,  // 221: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	139, // 222: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	142, // 223: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	141, // 224: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	17,  // 225: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	22,  // 226: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	121, // 227: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	147, // 228: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 229: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 230: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	162, // 231: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	121, // 232: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	145, // 233: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	129, // 234: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	149, // 235: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	146, // 236: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 237: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	147, // 238: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	148, // 239: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	129, // 240: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 241: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	87,  // 242: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	96,  // 243: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	196, // 244: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	120, // 245: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	119, // 246: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	205, // 247: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 248: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 249: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	136, // 250: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	113, // 251: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	137, // 252: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	206, // 253: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	109, // 254: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	110, // 255: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 256: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 257: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	157, // 258: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	151, // 259: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	114, // 260: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	122, // 261: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	130, // 262: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	132, // 263: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	133, // 264: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	156, // 265: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	161, // 266: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	155, // 267: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	115, // 268: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	116, // 269: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	118, // 270: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	138, // 271: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	160, // 272: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	39,  // 273: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	109, // 274: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	110, // 275: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	111, // 276: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	154, // 277: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	153, // 278: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	109, // 279: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	152, // 280: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	131, // 281: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	207, // 282: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	208, // 283: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	209, // 284: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	210, // 285: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	211, // 286: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	212, // 287: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	159, // 288: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	114, // 289: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	140, // 290: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	82,  // 291: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	143, // 292: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	144, // 293: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	90,  // 294: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	93,  // 295: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	213, // 296: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	214, // 297: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	215, // 298: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	216, // 299: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	217, // 300: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	218, // 301: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	219, // 302: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	126, // 303: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	128, // 304: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	79,  // 305: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	220, // 306: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	221, // 307: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	222, // 308: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	223, // 309: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	22,  // 310: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	136, // 311: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	312, // [312:312] is the sub-list for method output_type
-	312, // [312:312] is the sub-list for method input_type
-	312, // [312:312] is the sub-list for extension type_name
-	312, // [312:312] is the sub-list for extension extendee
-	0,   // [0:312] is the sub-list for field type_name
+	16,  // 147: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
+	75,  // 148: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	75,  // 149: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	75,  // 150: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	80,  // 151: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	80,  // 152: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	201, // 153: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	83,  // 154: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 155: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	202, // 156: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	85,  // 157: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
+	83,  // 158: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	88,  // 159: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	86,  // 160: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	85,  // 161: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	87,  // 162: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 163: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	203, // 164: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 165: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	93,  // 166: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	203, // 167: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	204, // 168: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	94,  // 169: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	92,  // 170: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	198, // 171: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	126, // 172: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	45,  // 173: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	100, // 174: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	101, // 175: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	102, // 176: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	45,  // 177: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	102, // 178: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 179: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 180: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	101, // 181: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	102, // 182: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 183: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	114, // 184: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	205, // 185: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 186: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	45,  // 187: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	198, // 188: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 189: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	122, // 190: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	127, // 191: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	117, // 192: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 193: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 194: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 195: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	123, // 196: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	89,  // 197: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	126, // 198: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	206, // 199: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	125, // 200: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 201: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	127, // 202: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	17,  // 203: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	129, // 204: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 205: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 206: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	131, // 207: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	197, // 208: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	59,  // 209: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	60,  // 210: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	182, // 211: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	96,  // 212: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 213: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 214: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 215: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 216: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 217: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 218: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	137, // 219: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	136, // 220: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	20,  // 221: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	73,  // 222: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	141, // 223: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	144, // 224: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	143, // 225: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	18,  // 226: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	23,  // 227: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	123, // 228: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	149, // 229: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 230: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 231: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	164, // 232: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	123, // 233: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	147, // 234: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	131, // 235: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	151, // 236: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	148, // 237: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 238: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	149, // 239: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	150, // 240: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	131, // 241: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 242: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	89,  // 243: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	98,  // 244: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	198, // 245: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	122, // 246: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	121, // 247: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	207, // 248: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	76,  // 249: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
+	12,  // 250: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 251: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	138, // 252: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	115, // 253: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	139, // 254: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	208, // 255: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	111, // 256: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	112, // 257: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 258: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 259: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	159, // 260: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	153, // 261: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	116, // 262: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	124, // 263: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	132, // 264: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	134, // 265: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	135, // 266: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	158, // 267: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	163, // 268: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	157, // 269: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	117, // 270: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	118, // 271: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	120, // 272: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	140, // 273: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	162, // 274: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	40,  // 275: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	111, // 276: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	112, // 277: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	113, // 278: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	156, // 279: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	155, // 280: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	111, // 281: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	154, // 282: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	133, // 283: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	209, // 284: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	210, // 285: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	211, // 286: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	212, // 287: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	213, // 288: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	214, // 289: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	161, // 290: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	116, // 291: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	142, // 292: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	84,  // 293: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	145, // 294: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	146, // 295: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	92,  // 296: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	95,  // 297: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	215, // 298: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	216, // 299: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	217, // 300: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	218, // 301: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	219, // 302: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	220, // 303: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	221, // 304: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	128, // 305: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	130, // 306: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	81,  // 307: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	222, // 308: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	223, // 309: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	224, // 310: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	225, // 311: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	23,  // 312: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	138, // 313: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	314, // [314:314] is the sub-list for method output_type
+	314, // [314:314] is the sub-list for method input_type
+	314, // [314:314] is the sub-list for extension type_name
+	314, // [314:314] is the sub-list for extension extendee
+	0,   // [0:314] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -21335,20 +21507,20 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[50].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[51].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[53].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[62].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[65].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[70].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[76].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[83].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[60].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[63].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[66].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[71].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[77].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[84].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[86].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[85].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[87].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[95].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[104].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[128].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[140].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[90].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[96].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[105].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[129].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[141].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -21407,8 +21579,8 @@ func file_fsm_pb_board_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
-			NumEnums:      18,
-			NumMessages:   145,
+			NumEnums:      19,
+			NumMessages:   146,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

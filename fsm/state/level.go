@@ -258,6 +258,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Loop":             21,
 	"Retries":          10,
 	"ScheduleProgress": 7,
+	"Selection":        8,
 	"SnapshotRecord":   95,
 	"Spending":         16,
 	"Tally":            19,

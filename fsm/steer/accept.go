@@ -19,7 +19,12 @@ func accept(x *state.Txn, op *boardpb.EditItems) *boardpb.Result {
 // key that fails the test.
 func (s *step) runWhere(test func(*boardpb.Lease) bool, field string, visit change) *boardpb.Result {
 	s.statuses, s.anyStatus = nil, true
-	isWanted := func(l *boardpb.Lease) bool { return test(l) && (s.upToRev == 0 || l.Rev <= s.upToRev) }
+	isWanted := func(l *boardpb.Lease) bool {
+		return test(l) && (s.upToRev == 0 || l.Rev <= s.upToRev) && s.isAsShown(l)
+	}
+	if r := s.refuseIfChanged(); r != nil {
+		return r
+	}
 	if l := s.x.Lease(s.items.Pattern); s.single() && s.items.From == "" && l.GetPosted() {
 		if s.mayChange(l) && !isWanted(l) {
 			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: field}
@@ -27,7 +32,8 @@ func (s *step) runWhere(test func(*boardpb.Lease) bool, field string, visit chan
 	}
 	return s.run(visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, func(l *boardpb.Lease) bool {
 		// The step before may have changed the item at which it stopped, and left some of its work.
-		wanted := isWanted(l) || l.Key == s.items.From
+		isResumed := l.Key == s.items.From && (s.isAsShown(l) || !test(l))
+		wanted := isWanted(l) || isResumed
 		if wanted && !s.mayChange(l) && test(l) {
 			s.tally.Forbidden++
 		}
@@ -71,7 +77,7 @@ func (s *step) acceptOne(l *boardpb.Lease, reason string) (finished bool, refuse
 			return s.skip(refused)
 		}
 	}
-	s.tally.Changed++
+	s.count(l, boardpb.ListedItem_EFFECT_CHANGED)
 	if l.Status() == done {
 		s.tally.Done++
 	}

@@ -46,7 +46,7 @@ func cancelSelected(c canceller) *boardpb.Result {
 
 func (c canceller) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if !l.Cancelled && !c.seen[l.Key] {
-		c.cancelOne(l, &c.tally.Dependents)
+		c.cancelOne(l, boardpb.ListedItem_EFFECT_DEPENDENT)
 	}
 	if !c.op.Dependents || l.Dependents == 0 {
 		return true, nil
@@ -54,15 +54,15 @@ func (c canceller) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	return c.cancelDependents(l), nil
 }
 
-// cancelOne cancels an item. If that is not selected, it is counted in others.
-func (c canceller) cancelOne(l *boardpb.Lease, others *uint64) {
+// cancelOne cancels an item. If that is not selected, it is counted with the effect asOther.
+func (c canceller) cancelOne(l *boardpb.Lease, asOther boardpb.ListedItem_Effect) {
 	if c.items.DryRun && l.Key < c.items.From && c.selects(l) { // an earlier step has counted it
 		return
 	}
 	if c.selects(l) {
-		c.tally.Changed++
+		c.count(l, boardpb.ListedItem_EFFECT_CHANGED)
 	} else {
-		*others++
+		c.count(l, asOther)
 	}
 	if l.Status() == held {
 		c.tally.Held++
@@ -97,7 +97,7 @@ func (c canceller) cancelDependents(root *boardpb.Lease) (finished bool) {
 		if len(path) == 0 {
 			return true
 		}
-		c.cancelOne(l, &c.tally.Dependents)
+		c.cancelOne(l, boardpb.ListedItem_EFFECT_DEPENDENT)
 	}
 	return false
 }

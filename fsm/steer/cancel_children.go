@@ -114,7 +114,7 @@ func (t *treeCanceller) cancelMember(l *boardpb.Lease) (finished bool) {
 		return true
 	}
 	if isNew {
-		t.cancelOne(l, &t.tally.Children)
+		t.cancelOne(l, boardpb.ListedItem_EFFECT_CHILD)
 	}
 	return !t.op.Dependents || l.Dependents == 0 || t.cancelDependents(l)
 }

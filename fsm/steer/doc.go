@@ -16,6 +16,7 @@
 //	cancel_children.go               a cancel that takes those along
 //	cancel_forgotten.go              the board's own cancel of the children that a job has forgotten
 //	outdated.go                      the items that have used a result which a retry discards
+//	shown.go                         the list of a dry run, and the etags with which a command takes only those items
 //	carryon.go                       the steps after the first, and their counts
 //	parts.go                         the wait for the next part of a long list of keys
 //	rules.go                         setting a rule, and serving the claims that waited for it

@@ -73,7 +73,7 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if l.Status() == done && x.AtLevel(state.Level4) {
 		e.tally.Done++
 	}
-	e.tally.Changed++
+	e.count(l, boardpb.ListedItem_EFFECT_CHANGED)
 	if e.items.DryRun {
 		return true, nil
 	}

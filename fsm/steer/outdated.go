@@ -142,7 +142,7 @@ func (r retrier) isStale(user *boardpb.Lease, s *source) bool {
 // withdraw cancels l, which a trigger has posted for an outdated result of the item cause. Running l again would not help,
 // because its input is a copy of that result. If l is done, its own result is sent back first.
 func (r retrier) withdraw(l *boardpb.Lease, cause string) {
-	r.tally.Withdrawn++
+	r.count(l, boardpb.ListedItem_EFFECT_WITHDRAWN)
 	if l.Status() == held {
 		r.tally.Held++
 	}
@@ -217,6 +217,7 @@ func (r retrier) nameOutdated(user *boardpb.Lease) {
 	r.tally.Outdated++
 	if r.inScope(user) {
 		r.tally.OutdatedKeys = firstKeys(append(r.tally.OutdatedKeys, strings.Clone(user.Key)))
+		r.list(user, boardpb.ListedItem_EFFECT_OUTDATED)
 	}
 }
 
@@ -374,7 +375,7 @@ func (r retrier) redoOne(l, used *boardpb.Lease) bool {
 	r.countOutdatedJobs(l, goesBack)
 	switch {
 	case !selected:
-		r.tally.Dependents++
+		r.count(l, boardpb.ListedItem_EFFECT_DEPENDENT)
 	case !r.items.DryRun: // a dry run counts the item when the step reaches its key
 		r.tally.Changed++
 		note = cmp.Or(r.note, note)

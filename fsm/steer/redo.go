@@ -51,7 +51,12 @@ func (r retrier) redoSelected(l *boardpb.Lease) *boardpb.Result {
 		return refused
 	}
 	r.found[l.Key] = true
-	r.tally.Changed++
+	// A caller who works with lists must be able to tell whether all the items that it has named were changed.
+	if worksWithLists := r.items.List || len(r.items.Etags) > 0; worksWithLists && !r.names(l.Key) {
+		r.count(l, boardpb.ListedItem_EFFECT_SOURCE)
+	} else {
+		r.count(l, boardpb.ListedItem_EFFECT_CHANGED)
+	}
 	if !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))
 		r.redo(l, cmp.Or(r.note, "its result was outdated"))

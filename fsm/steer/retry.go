@@ -82,7 +82,7 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	// goesBack says that this retry puts the item back into the queue, which discards any result that it has.
 	goesBack := r.selects(l)
 	if r.onlyForgets(l) {
-		r.tally.Changed++
+		r.count(l, boardpb.ListedItem_EFFECT_CHANGED)
 		if !r.items.DryRun {
 			r.changes += weight(len(l.Needs) + len(l.After))
 			board.ForgetChildren(r.x, l)
@@ -149,7 +149,7 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 	if l.Status() == done {
 		r.countOutdatedJobs(l, true)
 	}
-	r.tally.Changed++
+	r.count(l, boardpb.ListedItem_EFFECT_CHANGED)
 	if !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))
 		if r.afresh {

@@ -59,6 +59,9 @@ type step struct {
 	isAdmin  bool
 	tally    *boardpb.Tally
 
+	listed      []*boardpb.ListedItem
+	listedBytes int
+
 	takesUnposted bool // a key that was claimed without a post counts as an item
 	mayUnpark     bool // the caller may change anybody's parked and delayed items
 
@@ -101,15 +104,19 @@ func (s *step) isItem(l *boardpb.Lease) bool {
 }
 
 // selects tells whether an item, which may be nil, belongs to the selection.
-func (s *step) selects(l *boardpb.Lease) bool {
-	if s.keepsTimeOf(l) && s.x.Command().GetRetryItems() != nil {
-		return false
-	}
+func (s *step) selects(l *boardpb.Lease) bool { return s.matches(l) && !s.letsSleep(l) }
+
+func (s *step) matches(l *boardpb.Lease) bool {
 	if !s.isItem(l) || !slices.Contains(s.statuses, l.Status()) {
 		return false
 	}
 	changedSince := s.upToRev != 0 && l.Rev > s.upToRev
-	return !changedSince && s.names(l.Key)
+	return !changedSince && s.names(l.Key) && s.isAsShown(l)
+}
+
+// letsSleep tells whether this is a retry that must not end the sleep of a job. Whoever sends an etag has seen the item, and means it.
+func (s *step) letsSleep(l *boardpb.Lease) bool {
+	return s.keepsTimeOf(l) && s.x.Command().GetRetryItems() != nil && len(s.items.Etags) == 0
 }
 
 // mayChange tells whether the caller is an administrator or has posted an item. The poster of a job's item may also
@@ -137,7 +144,7 @@ type change func(l *boardpb.Lease) (finished bool, r *boardpb.Result)
 // run takes the step. It calls visit for the selected items that the caller may change. It also calls visit for an unselected item
 // that has extraStatus, if wantsExtra accepts that item. With s.anyStatus, wantsExtra is asked about items of every status.
 func (s *step) run(visit change, extraStatus boardpb.ItemStatus, wantsExtra func(*boardpb.Lease) bool) *boardpb.Result {
-	if r := s.refuse(extraStatus); r != nil {
+	if r := cmp.Or(s.refuseIfChanged(), s.refuse(extraStatus)); r != nil {
 		return r
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: s.tally, Version: s.upToRev}
@@ -156,8 +163,11 @@ func (s *step) run(visit change, extraStatus boardpb.ItemStatus, wantsExtra func
 		if !statusFits || !s.names(key) {
 			return true
 		}
-		finished := true
-		switch l := s.x.Lease(key); {
+		finished, l := true, s.x.Lease(key)
+		if s.items.List {
+			s.listIfAsleep(l)
+		}
+		switch {
 		case s.selects(l) && !s.mayChange(l):
 			s.tally.Forbidden++
 		case s.selects(l), s.offers(l, extraStatus) && wantsExtra(l):
@@ -172,6 +182,7 @@ func (s *step) run(visit change, extraStatus boardpb.ItemStatus, wantsExtra func
 	if refused != nil {
 		return refused
 	}
+	out.Listed = s.listed
 	return out
 }
 

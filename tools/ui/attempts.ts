@@ -159,7 +159,7 @@ export function attemptTests() {
       for (const item of [name, `${name}-report`]) await board.finish(item, "scout", "complete", { result: 1 });
       const page = await open(t, `redo/item?key=claims/${name}`);
       await button(page, `Retry claims/${name}`).click();
-      await see(page.getByRole("dialog"), `1 dependent made from the old result: claims/${name}-report.`);
+      await see(page.getByRole("dialog"), `claims/${name}-report`);
       await page.getByLabel("Also redo").setChecked(redo);
       await audit(page, "retry-dependents");
       await confirm(page, redo ? "and 1 dependent." : "Now outdated:");

@@ -9,6 +9,7 @@ import { attachmentTests } from "./attachments.ts";
 import { attemptTests } from "./attempts.ts";
 import { blackboardTests } from "./blackboard.ts";
 import { newBoard, numbered, researchBoard } from "./boards.ts";
+import { disturbanceTests } from "./disturbances.ts";
 import { api, binary, createToken, eventually, kill, nodes, openTab, operator, origin, shutDown, start, untilHealthy } from "./harness.ts";
 import { nowTests } from "./now.ts";
 import { outdatedTests } from "./outdated.ts";
@@ -99,7 +100,7 @@ test("actions work by keyboard, and carry the generation or version that was sho
   await board.call("items/release", { key: "claims/compare-pricing" });
   await board.claim("compare-pricing", "successor");
   await see(page, "successor");
-  await confirm(page, "is at generation 3");
+  await confirm(page, "Nothing was changed");
   assert.equal(await board.status("compare-pricing"), "held");
   await page.keyboard.press("Escape");
   await tabTo(page, "Release claims/compare-pricing");
@@ -124,7 +125,7 @@ test("actions work by keyboard, and carry the generation or version that was sho
   }
 });
 
-test("a bulk action covers all pages of the filter, and only the count that was shown", async (t) => {
+test("a bulk action covers all pages of the filter, and only the items that were shown", async (t) => {
   const board = await newBoard("bulk");
   const delayed = { delay_ms: 3_600_000 };
   await board.post([...numbered("gpu", 60), "cpu"], delayed);
@@ -138,13 +139,13 @@ test("a bulk action covers all pages of the filter, and only the count that was 
   await see(page, "Retry 60 delayed items?");
   await board.post(["gpu-late"], delayed);
   await page.getByLabel("Note").fill("the GPUs are back");
-  await page.click("dialog .primary");
-  await see(page, "now matches 61 items, not 60");
-  assert.equal(await board.status("gpu-0"), "delayed");
-  await confirm(page, "Retried 61 delayed items");
-  await go(page, "bulk/items?text=late");
+  await button(page, "and 50 more").click();
+  await see(page.getByRole("dialog"), "claims/gpu-59");
+  await audit(page, "bulk");
+  await confirm(page, "Retried 60 delayed items");
+  await go(page, "bulk/items?text=gpu-59");
   await see(page, "Retried by alice: the GPUs are back");
-  assert.partialDeepStrictEqual((await board.call("counts")).queues, [{ ready: 61, delayed: 1 }]);
+  assert.partialDeepStrictEqual((await board.call("counts")).queues, [{ ready: 60, delayed: 2 }]);
 });
 
 waitTests(); // They need an empty "Needs you", and later tests leave a full board, of which the whole cluster warns.
@@ -156,6 +157,7 @@ outdatedTests();
 blackboardTests();
 steeringTests();
 ruleTests();
+disturbanceTests();
 teamTests();
 accessTests();
 attemptTests();

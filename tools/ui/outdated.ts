@@ -178,6 +178,7 @@ export function outdatedTests() {
     assert.deepEqual([await status("mine/child"), await status("theirs")], ["cancelled", "ready"]);
     await button(page, "Close").click();
     await button(page, "Cancel children").click();
-    await confirm(page, "1 item that you may not cancel");
+    await see(page, "There is no descendant to cancel");
+    await see(page.getByRole("dialog"), "1 item that you did not post");
   });
 }

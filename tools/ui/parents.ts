@@ -94,7 +94,7 @@ export function parentTests() {
     await suspend(call, "claims/other", [{ key: "claims/kept", value: 1 }], { name: "parts" });
     const page = await open(t, "orphans/items?status=blocked");
     await button(page, "Cancel claims/report").click();
-    await confirm(page, "12 unfinished items are left");
+    await confirm(page, "12 unfinished descendants are left");
     await see(page.getByRole("dialog"), /claims\/part\/p-0.*and 2 more/);
     await audit(page, "children-left");
     assert.equal(await status("part/p-9"), "ready");
@@ -102,7 +102,7 @@ export function parentTests() {
     assert.deepEqual([await status("part/p-9"), await status("kept")], ["cancelled", "ready"]);
 
     await button(page, "Cancel all blocked").click();
-    await confirm(page, "1 unfinished item is left");
+    await confirm(page, "1 unfinished descendant is left");
     await button(page, "Close").click();
     await go(page, "orphans/item?key=claims/other");
     await button(page, "Cancel children").click();

@@ -5,14 +5,7 @@ import type { Page } from "playwright-core";
 import { newBoard, numbered, traceback } from "./boards.ts";
 import { devNode } from "./dev-node.ts";
 import { createToken } from "./harness.ts";
-import { audit, button, confirm, go, open, see } from "./user.ts";
-
-/** Opens a dialog and fills in its fields by name. */
-async function fill(page: Page, action: string, fields: Record<string, string> = {}) {
-  await button(page, action).click();
-  await page.waitForSelector("dialog .primary");
-  for (const [name, text] of Object.entries(fields)) await page.fill(`dialog [name=${name}]`, text);
-}
+import { audit, button, confirm, fill, go, open, see } from "./user.ts";
 
 /** Confirms a dialog that the page itself refuses. */
 const refused = (page: Page, message: string) => page.click("dialog .primary").then(() => see(page.getByRole("dialog"), message));
@@ -90,9 +83,8 @@ export function steeringTests() {
     await confirm(page, "Posted claims/mine");
     await fill(page, "Cancel all");
     await see(page, "Cancel 1 item?");
-    await confirm(page, "Cancelled 1 item.");
     await see(page.getByRole("dialog"), "3 items that you did not post");
-    await page.waitForSelector("dialog button:focus");
+    await confirm(page, "Cancelled 1 item.");
     assert.deepEqual([await board.status("mine"), await board.status("theirs-0")], ["cancelled", "ready"]);
 
     const lead = await open(t, "lists/items?status=ready");

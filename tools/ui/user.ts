@@ -39,6 +39,13 @@ export async function go(page: Page, route: string) {
   await page.waitForSelector("main:has(.card):not(:has([aria-busy], [role=alert]))");
 }
 
+/** Opens a dialog and fills in its fields by name. */
+export async function fill(page: Page, action: string, fields: Record<string, string> = {}) {
+  await button(page, action).click();
+  await page.waitForSelector("dialog .primary");
+  for (const [name, text] of Object.entries(fields)) await page.fill(`dialog [name=${name}]`, text);
+}
+
 const isWrite = (request: Request) => "idempotency-key" in request.headers();
 
 /** Confirms the open dialog. */

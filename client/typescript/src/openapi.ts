@@ -849,6 +849,12 @@ export type Letter = {
   superseded_by?: number;
 };
 
+export type ListedItem = {
+  key: string;
+  etag: string;
+  effect: string;
+};
+
 export type LogPiece = {
   stdout: boolean;
   text: string;
@@ -1238,6 +1244,7 @@ export type Problem = {
   rev?: number;
   rule?: string;
   skipped?: number;
+  stale?: number;
   text?: string;
   theirs?: string[];
   time_limit_in_ms?: number;
@@ -2247,8 +2254,10 @@ export interface Answers {
     dry_run?: boolean;
     forbidden?: number;
     held?: number;
+    items?: ListedItem[];
     replayed?: boolean;
     skipped?: number;
+    unlisted?: number;
   };
   /** POST /v1/boards/{board}/items/answer */
   answerItem: Result;
@@ -2264,8 +2273,10 @@ export interface Answers {
     dry_run?: boolean;
     forbidden?: number;
     held?: number;
+    items?: ListedItem[];
     replayed?: boolean;
     skipped?: number;
+    unlisted?: number;
   };
   /** POST /v1/boards/{board}/items/edit */
   editItems: {
@@ -2277,14 +2288,19 @@ export interface Answers {
     forbidden?: number;
     held?: number;
     hint?: string;
+    items?: ListedItem[];
     replayed?: boolean;
     skipped?: number;
+    unlisted?: number;
   };
   /** POST /v1/boards/{board}/items/release */
   releaseItems: Result & {
     count: number;
+    changed?: number;
     dry_run?: boolean;
+    items?: ListedItem[];
     skipped?: number;
+    unlisted?: number;
   };
   /** POST /v1/boards/{board}/items/retry */
   retryItems: {
@@ -2313,6 +2329,7 @@ export interface Answers {
     got?: number;
     has_attachments?: boolean;
     header_note?: string;
+    held?: number;
     hint?: string;
     holder?: string;
     holder_loop?: string;
@@ -2322,6 +2339,7 @@ export interface Answers {
     input_marks?: MarkedRef[];
     input_warnings?: string[];
     invalidated?: Invalidation;
+    items?: ListedItem[];
     key?: string;
     largest_board?: string;
     largest_board_bytes?: number;
@@ -2366,6 +2384,7 @@ export interface Answers {
     theirs?: string[];
     time_limit_in_ms?: number;
     ttl_ms?: number;
+    unlisted?: number;
     value?: unknown;
     value_gone?: boolean;
     version?: number;

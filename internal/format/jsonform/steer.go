@@ -14,6 +14,7 @@ func Steered(s client.Steered, dryRun bool) Object {
 	o.AddSet("held", s.Held)
 	o.AddSet("forbidden", s.Forbidden)
 	o.AddSet("skipped", s.Skipped)
+	o.AddSet("stale", s.Stale)
 	o.AddSet("done", s.Done)
 	o.AddSet("outdated", s.Outdated)
 	o.AddSet("outdated_keys", s.OutdatedKeys())

@@ -1,9 +1,11 @@
 package httpapi
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
@@ -77,8 +79,32 @@ func setDiskBudget(q *request, in *struct {
 }
 
 func stepDown(q *request, in *struct {
-	To string `json:"to" doc:"The name of the next leader. Without it, a repeated request moves the lead again, whatever its Idempotency-Key."`
+	To   string `json:"to" doc:"The name of the next leader. Without it or from, a repeated request moves the lead again, whatever its Idempotency-Key."`
+	From string `json:"from" doc:"The name of the leader that you have seen. If another node leads by now, it stays the leader."`
 }) (jsonform.Object, error) {
+	if in.From != "" {
+		const local = true
+		status, err := q.caller.Client.Cluster().Status(q.ctx, local)
+		if err != nil {
+			return nil, err
+		}
+		if err := checkLeader(status.GetLeader().GetName(), in.From, in.To); err != nil {
+			return nil, err
+		}
+	}
 	_, err := q.caller.Client.Cluster().StepDown(q.ctx, in.To)
 	return jsonform.Obj("outcome", "ok"), err
+}
+
+// checkLeader refuses a handover that would depose another leader than the caller meant. If to leads already, nothing is handed over.
+func checkLeader(leader, from, to string) error {
+	switch leader {
+	case "":
+		return refuse(&boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_NO,
+			Message: "this node knows no leader", Hint: "try again after the election"})
+	case from, to:
+		return nil
+	}
+	return refuse(&boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: "from",
+		Message: fmt.Sprintf("%s leads now, and not %.64s", leader, from), Hint: "look at the cluster again"})
 }

@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/keys/subkey"
 	"raftboard/internal/messages/readmarks"
 	"raftboard/internal/messages/recipient"
 	wirepb "raftboard/transport/pb"
@@ -44,9 +46,15 @@ func sendMessage(q *request, in *struct {
 	Text    string    `json:"text" required:"true" doc:"At most 64 KiB. Everybody on the board can read it."`
 	ReplyTo uint64    `json:"reply_to" doc:"The number of the message that this one answers. Its author gets it too."`
 	Person  bool      `json:"person" doc:"A person wrote it."`
+	IfOpen  bool      `json:"if_open" doc:"With reply_to: send it only if that is a question which no person has answered yet."`
 	Item    string    `query:"item" doc:"The item that you work on. Its later attempts get the replies too."`
 	inLoop
 }) (_ jsonform.Object, err error) {
+	if in.IfOpen {
+		if err := q.checkOpen(in.ReplyTo); err != nil {
+			return nil, err
+		}
+	}
 	letter := client.Letter{To: in.To, Text: in.Text, ReplyTo: in.ReplyTo, Person: in.Person, Item: in.Item}
 	var res *boardpb.Result
 	if q.hasLoop(in.inLoop) {
@@ -134,6 +142,28 @@ func readInbox(q *request, in *struct {
 	Loop      string `query:"loop" doc:"Leave out what this loop sent, for agents that share a name."`
 }) (jsonform.Object, error) {
 	return in.read(q, client.InboxOptions{Name: in.Name, AnswersTo: in.AnswersTo, Loop: in.Loop, Job: in.job()})
+}
+
+// checkOpen refuses a reply to a question that is closed. The first try of a request closes it, so a repeat takes that try's verdict.
+// The verdict uses up the request's idempotency key, and q gets the next one.
+func (q *request) checkOpen(question uint64) error {
+	if question == 0 {
+		return badRequest("if_open", "name the question in reply_to", "if_open is for a reply")
+	}
+	page, _, err := q.board.Inbox(q.ctx, client.InboxOptions{Questions: true, After: new(question - 1), Limit: 1})
+	if err != nil {
+		return err
+	}
+	isOpen := len(page.Rows) > 0 && page.Rows[0].GetMessage().GetSequence() == question
+	if isOpen, _, err = markFirstTry(q, fmt.Sprint("reply to ", question), isOpen); err != nil {
+		return err
+	}
+	if !isOpen {
+		return refuse(&boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: "if_open",
+			Message: fmt.Sprintf("message %d is no open question, so nothing was sent", question), Hint: "read its thread, where somebody may have answered it"})
+	}
+	q.ctx = client.WithIdempotencyKey(q.ctx, subkey.Next(q.idempotencyKey))
+	return nil
 }
 
 func listQuestions(q *request, in *letterPage) (jsonform.Object, error) {

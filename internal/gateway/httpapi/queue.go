@@ -17,8 +17,8 @@ import (
 )
 
 func queueRoutes() group {
-	const requeued = "...Result count:int skipped?:int dry_run?:bool"
-	const steered = "outcome changed:int dependents?:int held?:int forbidden?:int skipped?:int dry_run?:bool replayed?:bool"
+	const requeued = "...Result count:int changed?:int skipped?:int dry_run?:bool " + listingShape
+	const steered = "outcome changed:int dependents?:int held?:int forbidden?:int skipped?:int dry_run?:bool replayed?:bool " + listingShape
 	const files = " attachments?:[Attachment] input_attachments?:[Attachment] input_ref?"
 	const marks = " input_mark?:MarkedRef result_mark?:MarkedRef input_warnings?:[string] input_gaps?:InputGaps" +
 		" standing? moot?:bool incomplete?:bool repeated_step? result_warnings?:[string]"
@@ -28,7 +28,7 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/items/release", id: "releaseItems", summary: "Take items from their holders",
 			handler: handle(releaseItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the items of a status back into the queue; without a status, end delays",
-			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string] withdrawn?:int hint?"},
+			handler: handle(retryItems), answer: requeued + " held?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string] withdrawn?:int hint?"},
 		{method: "POST", path: onBoard + "/items/cancel", id: "cancelItems", summary: "Withdraw unfinished items, and stop their holders",
 			handler: handle(cancelItems), answer: steered + " children?:int children_left?:int children_left_keys?:[string] children_unknown?:bool"},
 		{method: "POST", path: onBoard + "/items/edit", id: "editItems", summary: "Change items that nobody holds",
@@ -51,6 +51,7 @@ func queueRoutes() group {
 	}, shapes: map[string]string{
 		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason? warning?
 			version?:int changed_at?:time counts?:Counts fair?:bool budgets?:[QueueBudget] shared_budgets?:[SharedBudget]`,
+		"ListedItem":     "key etag effect",
 		"SharedBudget":   "name",
 		"QueueBudget":    "text name limit:number per_ms?:int spent:number reserved:number stops:bool unreported:int by_operator:bool since:time per_job?:number reported?:number estimated?:number unreported_lost?:int",
 		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",

@@ -29,6 +29,8 @@ type itemSelection struct {
 	Key        string  `json:"key" doc:"One item, instead of a filter."`
 	Generation *uint64 `json:"if_generation" doc:"Change the item only if it still has this generation."`
 	itemFilter
+
+	IfMatch map[string]string `json:"if_match,omitempty" doc:"Instead of a key or a filter: the keys and etags that a dry run has listed. An item that has changed since stays as it is."`
 }
 
 type itemFilter struct {
@@ -38,6 +40,7 @@ type itemFilter struct {
 	Failure string  `json:"failure" doc:"Only the items of this group of GET /failures."`
 	Expect  *uint64 `json:"expect" doc:"How many items you expect to match. With another count, nothing changes."`
 	DryRun  bool    `json:"dry_run" doc:"Only count."`
+	List    bool    `json:"list,omitempty" doc:"With dry_run: also name each item that the request would touch, with its etag."`
 }
 
 func releaseItems(q *request, in *struct {
@@ -49,10 +52,23 @@ func releaseItems(q *request, in *struct {
 	if in.Stalled {
 		state = "stalled"
 	}
-	return in.requeue(q, state, func(key string, generation *uint64) *boardpb.Command {
+	command := func(key string, generation *uint64) *boardpb.Command {
 		return &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: &boardpb.ForceRelease{Key: key, IfGeneration: generation, Reason: in.Reason}}}
-	})
+	}
+	switch etags, err := in.etags(); {
+	case err != nil:
+		return nil, err
+	case etags == nil:
+		return in.requeue(q, state, command)
+	case in.DryRun || in.Stalled:
+		return nil, badRequest("if_match", "leave out dry_run and stalled, or give a pattern instead", "a release with if_match takes exactly those items")
+	default:
+		return releaseListed(q, etags, command)
+	}
 }
+
+// A requeueCommand makes the command for one item.
+type requeueCommand func(key string, generation *uint64) *boardpb.Command
 
 // addStatus is a hint for a caller who expects POST /items/retry to do what the command retry does.
 const addStatus = `without a status, this route only ends delays; to retry parked, cancelled or done items, add "status":["parked"] or another status`
@@ -80,7 +96,7 @@ func endDelays(q *request, in itemSelection) (jsonform.Object, error) {
 }
 
 // requeue sends a command for each selected item that is in the given state.
-func (in itemSelection) requeue(q *request, state string, command func(key string, generation *uint64) *boardpb.Command) (jsonform.Object, error) {
+func (in itemSelection) requeue(q *request, state string, command requeueCommand) (jsonform.Object, error) {
 	switch {
 	case in.Key != "" && state != "stalled" && in.itemFilter == itemFilter{}:
 		o, err := written(q.board.Do(q.ctx, command(in.Key, in.Generation)))
@@ -92,7 +108,11 @@ func (in itemSelection) requeue(q *request, state string, command func(key strin
 	}
 	items, _, err := in.list(q, state)
 	if err != nil || in.DryRun {
-		return jsonform.Obj("outcome", "ok", "count", len(items), "dry_run", true), err
+		o := jsonform.Obj("outcome", "ok", "count", len(items), "dry_run", true)
+		if in.List {
+			listHeld(items, &o)
+		}
+		return o, err
 	}
 	count := uint64(len(items))
 	expected, mark, err := markFirstTry(q, in.describe(state), count == *in.Expect)
@@ -111,7 +131,7 @@ func (in itemSelection) requeue(q *request, state string, command func(key strin
 	}
 	o := jsonform.Obj("outcome", "ok", "count", *in.Expect)
 	o.AddSet("replayed", mark.GetReplayed())
-	skipped, err := sendForEach(q, items, command)
+	skipped, err := sendForEach(q, items, command, nil)
 	o.AddSet("skipped", skipped)
 	return o, err
 }
@@ -181,12 +201,13 @@ func unchangedSince(q *request, items []*boardpb.Lease, mark *boardpb.Result) ([
 }
 
 // sendForEach stops at the first refusal. It skips and counts the items that have left their state or changed hands meanwhile.
-func sendForEach(q *request, items []*boardpb.Lease, command func(key string, generation *uint64) *boardpb.Command) (uint64, error) {
+// idempotencyKeys has those of the commands by item, and may be nil.
+func sendForEach(q *request, items []*boardpb.Lease, command requeueCommand, idempotencyKeys map[string]string) (uint64, error) {
 	var changed atomic.Bool
 	var skipped atomic.Uint64
 	send := func(l *boardpb.Lease) error {
 		for {
-			_, err := q.bulkCommand("", command(l.Key, &l.Generation))
+			_, err := q.bulkCommand(idempotencyKeys[l.Key], command(l.Key, &l.Generation))
 			switch {
 			case errors.Is(err, client.ErrLimitRequests) && changed.Load() && q.ctx.Err() == nil:
 				continue // our commands for the other items have used up the caller's rate limit, so try again

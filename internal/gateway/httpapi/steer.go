@@ -24,6 +24,8 @@ type steeredItems struct {
 	itemSelection
 	Keys   []string  `json:"keys" doc:"Several items, instead of a key or a pattern."`
 	Status oneOrMore `json:"status" enum:"ready delayed blocked held parked cancelled done stalled retrying" doc:"Only items with one of these statuses. stalled and retrying are those of GET /search, and stand alone."`
+
+	MayAffect []string `json:"may_affect,omitempty" doc:"With if_match: the other items that a retry may redo, withdraw or make outdated. It is refused if it would reach any more."`
 }
 
 // A steering is one of Board.Cancel, Board.Retry, Board.Edit and Board.Accept with its options.
@@ -56,14 +58,17 @@ func retryItems(q *request, in *struct {
 	}
 	switch {
 	case in.Status == nil && needsNoStatus:
-	case in.Status == nil && (in.Note != "" || in.Keys != nil):
-		return nil, badRequest("status", addStatus, "note and keys need a status")
+	case in.Status == nil && (in.Note != "" || in.Keys != nil || in.usesList()):
+		return nil, badRequest("status", addStatus, "note, keys, list and if_match need a status")
 	case in.Status == nil:
 		return endDelays(q, in.itemSelection)
-	case in.derivedStatus():
-		return nil, badRequest("status", "use one of: parked, cancelled, done, delayed", "a retry cannot take stalled or retrying items")
+	case slices.Contains(in.Status, "stalled"):
+		return nil, badRequest("status", "use one of: parked, cancelled, done, delayed, retrying", "a retry cannot take stalled items")
 	}
 	o, err := in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
+		if slices.Contains(in.Status, "retrying") { // of those, only the ones in a pause have anything to retry
+			items.Statuses = []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_DELAYED}
+		}
 		return q.board.Retry(ctx, items, client.RetryOptions{Note: in.Note, Dependents: in.Dependents, ForgetSteps: in.Afresh,
 			Outdated: in.Outdated, FromStep: in.FromStep})
 	})
@@ -126,10 +131,14 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 			return nil, err
 		}
 	}
+	var listed listing
+	if in.List {
+		items.List = listed.add
+	}
 	var replayed bool
 	switch {
 	case in.DryRun: // no key, so that it stays unused for the real request that follows
-	case in.searches() || in.Expect != nil || in.Generation != nil:
+	case in.searches() || in.Expect != nil || in.Generation != nil || in.guardsEffects(q):
 		// verified uses up the request's key to store its verdict, so the commands get a key derived from it, or none.
 		if items, replayed, err = in.verified(ctx, q, body, items, apply); err != nil {
 			return nil, err
@@ -150,6 +159,9 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 	}
 	replayed = replayed || q.replay.Happened()
 	o := jsonform.Steered(total, in.DryRun)
+	if in.List {
+		listed.addTo(&o)
+	}
 	if total.Done > 0 {
 		o.Add("hint", `an item that is done keeps its result; to run it again, send its key to POST /items/retry with "status":"done"`)
 	}
@@ -162,7 +174,7 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 }
 
 func (apply steering) unlessEmpty(ctx context.Context, items client.Selection) (client.Steered, error) {
-	if items.Pattern == "" && len(items.Keys) == 0 {
+	if items.Pattern == "" && len(items.Keys)+len(items.IfMatch) == 0 {
 		return client.Steered{}, nil
 	}
 	return apply(ctx, items)
@@ -178,17 +190,29 @@ func (in steeredItems) searches() bool {
 	return in.Text != "" || in.Holder != "" || in.Failure != "" || in.derivedStatus()
 }
 
+func (in steeredItems) usesList() bool { return in.List || in.IfMatch != nil }
+
+// guardsEffects reports whether the request must not reach other items than it names. Only a retry could.
+func (in steeredItems) guardsEffects(q *request) bool {
+	return in.IfMatch != nil && q.endpoint.id == "retryItems"
+}
+
 // sameEachTime reports whether a repeat sends the same commands, so that the board can replay those that it has had.
 func (in steeredItems) sameEachTime() bool { return !in.searches() && in.Generation == nil }
 
 // selection checks the request, and returns what the board can select by itself.
 func (in steeredItems) selection() (client.Selection, error) {
-	items := client.Selection{Pattern: cmp.Or(in.Key, in.Pattern), Keys: in.Keys, DryRun: in.DryRun}
+	etags, err := in.etags()
+	items := client.Selection{Pattern: cmp.Or(in.Key, in.Pattern), Keys: in.Keys, IfMatch: etags, DryRun: in.DryRun}
 	switch {
+	case err != nil:
+		return items, err
+	case in.MayAffect != nil && etags == nil:
+		return items, badRequest("may_affect", "name the selected items in if_match", "may_affect needs if_match")
 	case in.Keys != nil && len(in.Keys) == 0 && items.Pattern == "":
 		return items, badRequest("key", "name at least one key", "the list of keys is empty")
-	case min(len(in.Key), 1)+min(len(in.Keys), 1)+min(len(in.Pattern), 1) != 1:
-		return items, badRequest("key", `send {"key":…}, {"keys":[…]} or {"pattern":…}`, "the body must have exactly one of key, keys and pattern")
+	case min(len(in.Key), 1)+min(len(in.Keys), 1)+min(len(in.Pattern), 1)+min(len(etags), 1) != 1:
+		return items, badRequest("key", `send {"key":…}, {"keys":[…]} or {"pattern":…}`, "the body must have exactly one of key, keys, pattern and if_match")
 	case strings.Contains(in.Key, "*"):
 		return items, badRequest("key", "send it as pattern to change all the items that match", "the key %.256q is a pattern", in.Key)
 	case in.searches() && in.Pattern == "":
@@ -240,7 +264,7 @@ func (in steeredItems) found(q *request, items client.Selection) (client.Selecti
 	return items, nil
 }
 
-// verified checks expect and if_generation, and returns the items to change. A repeated request would see what
+// verified checks expect, if_generation and may_affect, and returns the items to change. A repeated request would see what
 // its first try has done, so it reuses the result of that try's check. Unless the board can replay the commands,
 // the repeat changes only the items that are still as they were at the first try.
 func (in steeredItems) verified(ctx context.Context, q *request, body any, items client.Selection, apply steering) (_ client.Selection, replayed bool, err error) {
@@ -273,6 +297,9 @@ func (in steeredItems) verified(ctx context.Context, q *request, body any, items
 // mismatch returns a refusal if the items are not as the caller expects. After it has checked a generation, it sets
 // items.UpToRev, so that a later generation is left alone.
 func (in steeredItems) mismatch(ctx context.Context, q *request, items *client.Selection, apply steering) (*boardpb.Result, error) {
+	if in.IfMatch != nil {
+		return unshownEffect(ctx, *items, in.MayAffect, apply)
+	}
 	if in.Generation != nil {
 		page, read, err := q.board.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Key, Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,
 			boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_PARKED, boardpb.LeaseState_LEASE_STATE_DONE}}, client.ReadOptions{})

@@ -9,7 +9,7 @@ import (
 )
 
 // steeredCounts is the shape of the counts that a refusal has if it follows a partial cancel, retry or edit.
-const steeredCounts = "changed?:int dependents?:int held?:int forbidden?:int skipped?:int done?:int outdated?:int outdated_keys?:[string] withdrawn?:int " +
+const steeredCounts = "changed?:int dependents?:int held?:int forbidden?:int skipped?:int stale?:int done?:int outdated?:int outdated_keys?:[string] withdrawn?:int " +
 	"children?:int children_left?:int children_left_keys?:[string] children_unknown?:bool"
 
 // A partialError is a refusal with further members, which say what was changed all the same.

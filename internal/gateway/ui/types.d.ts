@@ -66,7 +66,8 @@ declare global {
   /** The dashboard reads `total` only after it has asked for a count. */
   type Matches = Partial<Answer<"search">> & Required<Answer<"search", "matches" | "total">>;
   /** What a cancel, a retry, an edit or an accept has done. */
-  type Steered = Answer<"cancelItems"> & Answer<"retryItems"> & Answer<"editItems">;
+  type Steered = Answer<"cancelItems"> & Answer<"retryItems"> & Answer<"editItems"> & Pick<http.Problem, "stale">;
+  type ListedItem = http.ListedItem;
 
   // Workers and their attempts.
 
@@ -131,6 +132,8 @@ declare global {
   type Asking = { isOpen: boolean; input?: Preview; ref?: string; time?: string; value?: unknown; attachments?: Attachment[] };
   type NamedProcess = ProcessRow & { name: string };
   type Filter = { status?: string; pattern?: string; text?: string; holder?: string; failure?: string };
+  /** What a dry run has found. `listed` gives the items with some of the effects, and has none unless `isListed`. */
+  type Plan = Omit<Steered, "items"> & { isListed: boolean; listed: (...effects: string[]) => ListedItem[] };
   /** What an action is about: one item, or all that a filter matches. `group` is the reason of the filter's failure group. */
   type Target = { match: Match; filter?: undefined } | { match?: undefined; filter: Filter; group?: string };
   type Get = <T>(path: string, params?: Params) => Promise<T>;

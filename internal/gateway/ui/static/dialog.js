@@ -2,38 +2,40 @@
 // The dialog keeps what the user saw when they clicked, while the screen behind it moves on. The node refuses an action on
 // anything that has changed since. The dialog then shows the present state, and keeps what the user has typed.
 import { asProblem } from "./api.js";
+import { rememberEdits } from "./edits.js";
 import { visible } from "./format.js";
 import { useSession } from "./live.js";
 import { useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { html, problem, submitting } from "./widgets.js";
 import { doubtNotice, failureText, useWrites } from "./writes.js";
 
+/** @typedef {{content: DialogContent, notice?: unknown, restoreEdits?: () => void}} Shown */
+
 /** Whether the board's state was the reason for a refusal, and not the request itself. @param {import("./api.js").Problem} error */
 const isOutOfDate = ({ status }) => [404, 409, 410].includes(status);
 
-/** @param {import("./api.js").Problem} error @param {DialogContent} content */
-function refusalNotice(error, { run, again }) {
-  if (!again || !isOutOfDate(error)) return problem(error);
-  return html`<p class="notice warn" role="alert"><b>Nothing was changed, because the board has moved on.</b>
-    <span>${visible(error.message)}</span>${run && html`<span>This dialog now shows the present state. Check it, and confirm again.</span>`}</p>`;
-}
+/** @param {import("./api.js").Problem} error @param {DialogContent} fresh */
+const refusedNotice = (error, fresh) => html`<p class="notice warn" role="alert"><b>Nothing was changed: ${visible(error.message)}</b>
+    <span>${fresh.run ? "This dialog shows the present state. Check it, and confirm again." : `${visible(fresh.title)}.`}</span></p>
+  ${!fresh.run && fresh.body}`;
 
 /** @param {{content: DialogContent, onClose: (message?: string) => void}} props */
 export function Dialog({ content: first, onClose }) {
   const [session] = useState(useSession()); // as it was when the dialog opened, so that a board which replaces this one is left alone
-  const [{ content, notice }, setShown] = useState({ content: first, notice: /** @type {unknown} */ (null) });
+  const [{ content, notice, restoreEdits }, setShown] = useState(/** @type {Shown} */ ({ content: first }));
   const { title, body, verb, run, again, danger } = content;
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const isOpen = () => Boolean(dialog.current?.open);
   const { busy, inDoubt, perform } = useWrites(isOpen);
   useLayoutEffect(() => dialog.current?.showModal(), []);
+  useLayoutEffect(() => restoreEdits?.(), [restoreEdits]);
 
   /** `outcome` is a message, which ends the dialog, or the content that it shows next. @param {string | DialogContent} outcome */
   function showOutcome(outcome) {
     if (typeof outcome === "string") {
       dialog.current?.close();
       onClose(outcome);
-    } else if (isOpen()) setShown({ content: outcome, notice: null });
+    } else if (isOpen()) setShown({ content: outcome });
     else onClose(outcome.brief);
   }
 
@@ -41,14 +43,14 @@ export function Dialog({ content: first, onClose }) {
   async function showRefusal(error) {
     if (!isOpen()) return onClose(failureText(verb, error));
     const fresh = isOutOfDate(error) ? await again?.().catch(() => undefined) : undefined;
-    // Content without an action has no form, so the old body stays, with the user's text.
-    const next = fresh?.run ? fresh : { ...content, run: fresh ? undefined : run };
-    setShown({ content: next, notice: refusalNotice(error, { ...next, again: fresh && again }) });
+    if (!fresh) return setShown({ content, notice: problem(error) });
+    // Content without an action has no form, so the old one stays, with the user's text.
+    setShown({ content: fresh.run ? fresh : content, notice: refusedNotice(error, fresh), restoreEdits: rememberEdits(dialog.current) });
   }
 
   const confirm = submitting(async (form) => {
     if (busy || !run) return; // the button can be pressed again, because disabling it would take the focus away
-    setShown({ content, notice: null });
+    setShown({ content });
     await perform(session, (write) => run(form, write).then(showOutcome, (error) => showRefusal(asProblem(error))));
   });
   // The button that had the focus may be gone.

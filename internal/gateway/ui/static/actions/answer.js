@@ -35,7 +35,8 @@ export const questionText = ({ input, value }) => (value === undefined ? preview
 async function answer({ key, for: person }, shown, value, session, write) {
   const now = await loadQuestion(reader(session.board), key, shown);
   if (!now.isOpen) throw new Problem(409, { detail: `${key} no longer waits for an answer` });
-  if (!isSame(now, shown)) throw new Problem(409, { detail: "the question has changed since you opened this dialog" });
+  if (!isSame(now, shown))
+    throw new Problem(409, { detail: "the question has changed since you opened this dialog", hint: "close it, and read the new one" });
   /** @type {Answer<"answerItem">} */
   const { message } = await write("items/answer", { key: now.ref ?? key, value }, { as: isAuthenticated(session) ? undefined : person });
   return message ? `Answered ${key} as ${person}, but ${message}.` : `Answered ${key} as ${person}.`;
@@ -47,14 +48,16 @@ async function answer({ key, for: person }, shown, value, session, write) {
  */
 function answerAction(row, asking, label, choice) {
   const inWords = choice === undefined;
-  /** @type {(session: Session) => DialogContent} */
-  const dialog = (session) => ({
+  /** @type {(session: Session, shown?: Asking) => DialogContent} */
+  const dialog = (session, shown = asking) => ({
     title: inWords ? "Answer in words" : `Answer ${label}?`,
     verb: inWords ? "Send the answer" : `Answer ${label}`,
-    body: html`${questionText(asking)}
+    body: html`${questionText(shown)}
       ${facts({ Item: row.key, "You answer as": row.for, "The job gets": inWords ? "your text, as a string" : String(choice) })}
       ${inWords && html`<label>Your answer<textarea class="prose" name="answer" rows="3" required /></label>`}`,
-    run: (form, write) => answer(row, asking, choice ?? form.get("answer"), session, write),
+    run: (form, write) => answer(row, shown, choice ?? form.get("answer"), session, write),
+    // A second click must not say Yes to a question that has only just appeared, so only typed words are worth keeping.
+    again: inWords ? async () => dialog(session, await loadQuestion(reader(session.board), row.key, shown)) : undefined,
   });
   return h(Action, { label, subject: `to ${row.key}`, roles: WRITERS, dialog });
 }

@@ -54,30 +54,31 @@ async function upload(session, file, closed, onProgress) {
 }
 
 /**
- * Returns a form field for files, and the function `attachments`. That function uploads the chosen files and returns the item's
- * whole new list of files, or nothing if the list is unchanged.
- * @param {Session} session @param {string} label @param {Attachment[]} [current]
+ * Returns the functions `field`, which draws the form field for files, and `attachments`. That uploads the chosen files and returns
+ * the item's whole new list of files, or nothing if the list is unchanged. Both take the files that the item has now.
+ * @param {Session} session @param {string} label
  */
-export function filePicker(session, label, current = []) {
+export function filePicker(session, label) {
   const closed = new AbortController();
   /** The files uploaded so far, so that a refused form can be sent again without another upload. @type {Map<File, Attachment>} */
   const uploaded = new Map();
   /** @type {(progress: unknown) => void} */
   let show = () => {};
 
-  function Field() {
+  /** @param {{current: Attachment[]}} props */
+  function Field({ current }) {
     const [progress, setProgress] = useState(/** @type {unknown} */ (null));
     show = setProgress;
     useLayoutEffect(() => () => closed.abort(), []); // aborts the uploads when the field leaves the page
     return html`
-      ${current.length > 0 && html`<fieldset class="kept"><legend>Keep these files</legend>${current.map((file, i) => checkbox(visiblePath(file.name), `keep-${i}`, true))}</fieldset>`}
+      ${current.length > 0 && html`<fieldset class="kept"><legend>Keep these files</legend>${current.map(({ name }) => checkbox(visiblePath(name), `keep-${name}`, true))}</fieldset>`}
       <label>${label}<input type="file" name="files" multiple /></label>${progress}`;
   }
 
-  /** @param {FormData} form */
-  async function attachments(form) {
+  /** @param {FormData} form @param {Attachment[]} current */
+  async function attachments(form, current = []) {
     const chosen = /** @type {File[]} */ (form.getAll("files")).filter((file) => file.name);
-    const kept = current.filter(({ name }, i) => form.has(`keep-${i}`) && !chosen.some((file) => file.name === name));
+    const kept = current.filter(({ name }) => form.has(`keep-${name}`) && !chosen.some((file) => file.name === name));
     if (!chosen.length && kept.length === current.length) return undefined;
     if (chosen.length + kept.length > MAX_FILES)
       throw mistake(`there are more than ${number(MAX_FILES)} files`, "put them into an archive");
@@ -101,5 +102,5 @@ export function filePicker(session, label, current = []) {
     return [...kept, ...chosen.map((file) => uploaded.get(file))];
   }
 
-  return { field: h(Field, {}), attachments };
+  return { field: (/** @type {Attachment[]} */ current = []) => h(Field, { current }), attachments };
 }

@@ -2,9 +2,11 @@
 import { Action } from "../dialog.js";
 import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
+import { cancelDialog } from "./cancel.js";
+import { editDialog } from "./edit.js";
 import { releaseDialog } from "./release.js";
+import { acceptDialog, RETRY_EFFECTS, redoDialog, retryDialog } from "./retry.js";
 import { WRITERS } from "./roles.js";
-import { acceptDialog, cancelDialog, editDialog, RETRY_EFFECTS, redoDialog, retryDialog } from "./steer.js";
 import { useRetryTrial } from "./trial.js";
 
 /**

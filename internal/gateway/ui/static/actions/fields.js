@@ -15,7 +15,7 @@ export const textField = (label, name, placeholder, value) =>
 
 /** @param {string} label @param {string} name @param {boolean} [checked] */
 export const checkbox = (label, name, checked) =>
-  html`<label class="choice"><input type="checkbox" name=${name} defaultChecked=${checked} />${label}</label>`;
+  html`<label class="choice" key=${name}><input type="checkbox" name=${name} defaultChecked=${checked} />${label}</label>`;
 
 /** Reads a time such as 90s or 1h30m. @param {string} text */
 export function parseDuration(text) {

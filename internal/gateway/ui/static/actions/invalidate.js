@@ -1,9 +1,22 @@
 // Marking a record as wrong.
+import { reader } from "../api.js";
 import { Action, hasRole } from "../dialog.js";
 import { h } from "../third_party/preact.js";
 import { facts, html } from "../widgets.js";
 import { mistake, typed } from "./fields.js";
 import { LEADS, WRITERS } from "./roles.js";
+
+/**
+ * The board accepts a second invalidation, but keeps the first. A failed read must not make the action look failed.
+ * @param {string} ref @param {string} reason @param {Session} session
+ */
+async function otherVerdict(ref, reason, { board, me }) {
+  /** @type {Promise<Trace>} */
+  const trace = reader(board)("trace", { ref, limit: 1 });
+  const verdict = (await trace.catch(() => undefined))?.record.invalidated;
+  const isOwn = verdict?.by === me?.principal && verdict?.reason === reason;
+  return isOwn ? undefined : verdict;
+}
 
 /** @param {Opened} record @param {Session} session @returns {DialogContent} */
 const dialog = ({ ref, author }, session) => ({
@@ -17,7 +30,8 @@ const dialog = ({ ref, author }, session) => ({
     const reason = typed(form, "reason");
     if (!reason) throw mistake("the reason is empty", "tell those who relied on the record what is wrong with it");
     await write("invalidate", { ref, reason });
-    return `Invalidated ${ref}.`;
+    const earlier = await otherVerdict(ref, reason, session);
+    return earlier ? `${earlier.by} had already invalidated ${ref}, and that reason stands.` : `Invalidated ${ref}.`;
   },
 });
 

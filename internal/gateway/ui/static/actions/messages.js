@@ -16,7 +16,7 @@ export function whyNoMessages(session) {
     return "You cannot reply, because your token only reads. Sign in with one that may write, such as a worker's.";
 }
 
-/** @param {Write} write @param {{to?: string[], reply_to?: number, text: string}} letter @returns {Promise<Answer<"sendMessage">>} */
+/** @param {Write} write @param {{to?: string[], reply_to?: number, text: string, if_open?: boolean}} letter @returns {Promise<Answer<"sendMessage">>} */
 export async function send(write, letter) {
   if (!letter.text.trim()) throw mistake("the message is empty", "write some text first");
   return write("inbox", { ...letter, person: true });
@@ -62,7 +62,7 @@ export const dismissDialog = (letter, done) => ({
   verb: "Dismiss",
   body: html`<p>${visible(letter.from)} gets this reply, so that it stops waiting.</p>${messageField("Reply", false, DISMISSAL)}`,
   run: async (form, write) => {
-    await send(write, { reply_to: letter.message, text: String(form.get("text")) });
+    await send(write, { reply_to: letter.message, text: String(form.get("text")), if_open: true });
     done();
     return `Dismissed question #${letter.message}.`;
   },

@@ -16,7 +16,7 @@ function dialog(session) {
     title: `Post an item to the board ${session.board}`,
     verb: "Post",
     body: html`<label>Key (end it with / to have a name generated)<input name="key" defaultValue=${queue.split("*")[0]} required autocapitalize="off" autocomplete="off" /></label>
-      ${itemFields(initial, {})}${files.field}`,
+      ${itemFields(initial, {})}${files.field()}`,
     run: async (form, write) => {
       const key = typed(form, "key");
       // A key that ends in "/", "/*" or "/**" names a queue, in which the node generates the item's key.

@@ -15,7 +15,7 @@ const dialog = (leader, successors) => ({
     <label>Next leader<select name="to">${successors.map((node) => html`<option>${node.name}</option>`)}</select></label>`,
   run: async (form, write) => {
     const to = typed(form, "to");
-    await write("/cluster/step-down", { to });
+    await write("/cluster/step-down", { from: leader.name, to });
     return `Handed the lead to ${to}.`;
   },
 });

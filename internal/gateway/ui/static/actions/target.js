@@ -1,5 +1,5 @@
 // What a dialog says about the items that it is going to change.
-import { asProblem } from "../api.js";
+import { reader } from "../api.js";
 import { plural, visible } from "../format.js";
 import { previewOf } from "../previews.js";
 import { facts, html } from "../widgets.js";
@@ -12,11 +12,11 @@ import { facts, html } from "../widgets.js";
 export const nameOf = ({ match, filter }, count) => match?.key ?? plural(count, `${filter?.status ?? ""} item`.trim());
 
 /** @param {Target} target @param {Session} session */
-export function targetFacts(target, { board }) {
+export function targetFacts(target, { board }, withInput = true) {
   if (target.match) {
     const { claim, input } = target.match;
     const shown = { Board: board, Status: claim?.standing ?? claim?.status, Holder: claim?.holder, Generation: claim?.generation };
-    return facts({ ...shown, Input: input && html`<span class="clamp">${previewOf(input)}</span>` });
+    return facts({ ...shown, Input: withInput && input && html`<span class="clamp">${previewOf(input)}</span>` });
   }
   const { pattern, text, holder, failure } = target.filter;
   return facts({
@@ -28,15 +28,16 @@ export function targetFacts(target, { board }) {
   });
 }
 
-/** The node refuses an action that has left items alone, but says what it has changed. @param {unknown} error */
-export function countsOfPartial(error) {
-  const { body } = asProblem(error);
-  if (body.field !== "left_alone") throw error;
-  return /** @type {Steered} */ (body);
+/** Reads a single item again, since the screen may be seconds behind. @param {Target} target @param {Session} session @returns {Promise<Target>} */
+export async function reloaded(target, { board }) {
+  if (!target.match) return target;
+  /** @type {Matches} */
+  const { matches } = await reader(board)("search", { pattern: target.match.key, previews: Boolean(target.match.input) });
+  return { match: matches[0] ?? target.match }; // a search does not find a key that was claimed without a value
 }
 
 /** The part of a request that names the items, without their status. @param {Target} target */
 export function selectionOf({ match, filter }) {
-  if (match) return { key: match.key, if_generation: match.claim?.generation };
+  if (match) return { key: match.key };
   return { pattern: filter.pattern || "**", text: filter.text, holder: filter.holder, failure: filter.failure };
 }

@@ -1,6 +1,6 @@
 // The screen for one item or key: its state, run, waits, log, dependencies, versions, events and readers.
 import { itemActions } from "../actions/buttons.js";
-import { cancelChildrenAction } from "../actions/children.js";
+import { cancelChildrenAction } from "../actions/cancel.js";
 import { itemMessageAction } from "../actions/messages.js";
 import { askList, asksOf } from "../asked.js";
 import { FilesOf, fileList } from "../attachments.js";

@@ -1,5 +1,6 @@
 // The screen Locks: who has locked which paths, and who waits for them.
 import { LEADS } from "../actions/roles.js";
+import { asProblem } from "../api.js";
 import { Action } from "../dialog.js";
 import { duration, number, visiblePath } from "../format.js";
 import { useLive, useSession } from "../live.js";
@@ -22,9 +23,16 @@ const unlockDialog = ({ path, holder, item, generation }) => ({
   body: html`<p>The holder is told that it lost the lock, and the next in line gets it. The board cannot stop the holder from writing to the file.</p>
     ${facts({ Path: html`<span class="key path">${visiblePath(path)}</span>`, Holder: holder, "For the item": item, Generation: generation })}`,
   run: async (_, write) => {
-    /** @type {Answer<"unlockPaths">} */
-    const { unlocked } = await write("locks/release", { paths: [path], generation, force: true });
-    return unlocked ? `Ended the lock of ${holder}.` : `The lock of ${holder} had already ended.`;
+    const ended = `The lock of ${holder} had already ended.`;
+    try {
+      /** @type {Answer<"unlockPaths">} */
+      const { unlocked } = await write("locks/release", { paths: [path], generation, force: true });
+      return unlocked ? `Ended the lock of ${holder}.` : ended;
+    } catch (error) {
+      const { body } = asProblem(error);
+      if (body.outcome !== "held") throw error;
+      return `${ended} ${body.holder} has locked the path since, and keeps it.`;
+    }
   },
 });
 

@@ -1,0 +1,86 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// An ETag stands for the state of an item: its attempt, whether it has ended, and all that Edit can change. Its text is eight hex digits.
+type ETag uint32
+
+func (e ETag) String() string { return fmt.Sprintf("%08x", uint32(e)) }
+
+// ParseETag reads the text of an ETag.
+func ParseETag(text string) (ETag, error) {
+	n, err := strconv.ParseUint(text, 16, 32)
+	if err != nil {
+		return 0, fmt.Errorf("%.64q is not an etag", text)
+	}
+	return ETag(n), nil
+}
+
+// Listed is an item that Cancel, Retry or Edit would touch. To change exactly what somebody has approved, list the items in a dry run,
+// and pass their etags in [Selection.IfMatch]:
+//
+//	shown := map[string]client.ETag{}
+//	list := func(item client.Listed) { shown[item.Key] = item.ETag }
+//	_, err := board.Cancel(ctx, client.Selection{Pattern: "claims/*", DryRun: true, List: list}, client.CancelOptions{Children: true})
+//	// … ask the user …
+//	_, err = board.Cancel(ctx, client.Selection{IfMatch: shown}, client.CancelOptions{})
+type Listed struct {
+	Key    string
+	ETag   ETag
+	Effect boardpb.ListedItem_Effect
+}
+
+// withMatchedKeys returns the selection with the keys of IfMatch in the place where the board expects them.
+func (s Selection) withMatchedKeys() (Selection, error) {
+	if s.IfMatch == nil {
+		return s, nil
+	}
+	if len(s.IfMatch) == 0 || s.Pattern != "" || s.Keys != nil {
+		return s, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "if_match",
+			Message: "the etags select the items by themselves", Hint: "give at least one, and no pattern or keys beside them"}}
+	}
+	s.Keys = slices.Sorted(maps.Keys(s.IfMatch))
+	if len(s.Keys) == 1 {
+		s.Pattern, s.Keys = s.Keys[0], nil
+	}
+	return s, nil
+}
+
+// etagsOf returns the etags for the keys of one command.
+func (s Selection) etagsOf(part *boardpb.Selection) (etags []uint32) {
+	if etag, isSingle := s.IfMatch[part.Pattern]; isSingle {
+		return []uint32{uint32(etag)}
+	}
+	for _, key := range part.Keys {
+		if etag, has := s.IfMatch[key]; has {
+			etags = append(etags, uint32(etag))
+		}
+	}
+	return etags
+}
+
+// takeStep sends one command of a cancel, retry or edit, and hands the items of its answer to list, which may be nil.
+func (b *Board) takeStep(ctx context.Context, cmd *boardpb.Command, list func(Listed)) (*boardpb.Result, error) {
+	if list == nil {
+		return b.Do(ctx, cmd)
+	}
+	for {
+		res, err := b.Do(WithIdempotencyKey(ctx, ""), &boardpb.Command{Op: cmd.Op})
+		// The board does not remember a list, so a dry run whose first answer was lost must run again.
+		if err == nil && res.Replayed {
+			continue
+		}
+		for _, item := range res.GetListed() {
+			list(Listed{item.Key, ETag(item.Etag), item.Effect})
+		}
+		return res, err
+	}
+}
