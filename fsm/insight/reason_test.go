@@ -109,7 +109,7 @@ func TestABudgetWithAWindowStartsAsManyJobsInEachAsItPaysFor(t *testing.T) {
 	spent := &boardpb.Spending{Budget: &boardpb.QueueBudget{Limit: new(10.0), PerMs: 1000}, Spent: []*boardpb.Spent{{TMs: 100, Units: 10}}, EndedCost: 10, Ended: 2}
 	rule := state.RuleState{QueueRule: &boardpb.QueueRule{Budgets: []*boardpb.Spending{spent}}}
 	for i, want := range []float64{600, 600, 1600, 1600, 2600} {
-		if got := timeOfStart(rule, uint64(i+1), 500); got != want {
+		if got, _ := timeOfStart(rule, uint64(i+1), 500); got != want {
 			t.Errorf("grant %d comes in %v ms, want %v", i+1, got, want)
 		}
 	}

@@ -4,18 +4,11 @@ import { type TestContext, test } from "node:test";
 import type { Page } from "playwright-core";
 import { newBoard, researchBoard } from "./boards.ts";
 import { devNode } from "./dev-node.ts";
-import { audit, button, confirm, go, loseAnswer, open, see } from "./user.ts";
+import { audit, button, confirm, fill, go, loseAnswer, open, see } from "./user.ts";
 
 const STALE = "Nothing was changed";
 const pattern = "claims/*";
 type Budget = { text: string; spent: number };
-
-/** Opens a dialog and fills in its fields by name. */
-async function fill(page: Page, action: string, fields: Record<string, string> = {}) {
-  await button(page, action).click();
-  await page.waitForSelector("dialog .primary");
-  for (const [name, text] of Object.entries(fields)) await page.fill(`dialog [name=${name}]`, text);
-}
 
 const inDialog = (page: Page, text: string | RegExp) => see(page.getByRole("dialog"), text);
 const sums = (rule: { budgets?: Budget[] }) => Object.fromEntries(rule.budgets?.map(({ text, spent }) => [text, spent]) ?? []);
