@@ -329,8 +329,10 @@ test("100,000 items stay on the node, and the last of them still needs you", asy
   await board.claim("job-9-7-98", "scout");
   const page = await open(t, "large/now");
   let largest = 0;
+  let hasToldCost = false;
   page.on("response", (response) => {
     largest = Math.max(largest, Number(response.headers()["content-length"] ?? 0));
+    hasToldCost ||= /^read;dur=\d+$/.test(response.headers()["server-timing"] ?? "");
   });
   for (const [screen, text] of [
     ["now", "the needle"],
@@ -351,4 +353,5 @@ test("100,000 items stay on the node, and the last of them still needs you", asy
   const { events } = await board.call(`events?kind=post&limit=1&after_rev=${await revisions.first().innerText()}`);
   assert.deepEqual([await revisions.count(), events[0].rev], [250, oldestShown]);
   assert.ok(largest > 0 && largest < 200_000, `an answer had ${largest} bytes`);
+  assert.ok(hasToldCost, "no answer says what it has cost the node");
 });

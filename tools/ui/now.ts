@@ -111,6 +111,15 @@ export function nowTests() {
     }
   });
 
+  test("the costly loads of a tab share one allowance, and a cheap load keeps its interval", async (t) => {
+    const page = await open(t, "research/cluster");
+    // The query string gives the test a copy of the module, to which the page has charged nothing.
+    const [first, second, cheap] = await page.evaluate<number[]>(`import("./pace.js?fresh").then(({ costOf, restAfter }) =>
+      [150, 150, 1].map((ms) => restAfter(costOf(new Response("", { headers: { "Server-Timing": "read;dur=" + ms } })), 1000)))`);
+    assert.ok(150 / first < 0.05 && 300 / second < 0.05, `the loads rest for ${first} and ${second} ms`);
+    assert.equal(cheap, 1000);
+  });
+
   test("a page whose node is dead claims nothing about the present", async (t) => {
     const { url, call, node } = await devNode(t);
     await call("items", { key: "claims/a", value: 1 });

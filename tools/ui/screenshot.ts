@@ -10,7 +10,7 @@ const work = await evaluationBoard("evaluation");
 const working = work(100_000);
 await setTimeout(90_000);
 const { page } = await openTab(`${origin}/ui/#/evaluation/now`, operator, {
-  viewport: { width: 1360, height: 946 },
+  viewport: { width: 1360, height: 1190 },
   deviceScaleFactor: 1.5,
 });
 await page.waitForSelector("main:has(.plot):not(:has([aria-busy]))");

@@ -99,7 +99,7 @@ export function waitTests() {
     await button(page, `Cancel claims/review/${LONG}`).click();
     await confirm(page, "Cancelled claims/review");
     await go(page, "rounds/now");
-    await see(page, "Nothing is stalled");
+    assert.equal(await needsRow(page, "looping").count(), 0);
   });
 
   test("waits: an item whose files no worker can hold needs you", async (t) => {
