@@ -82,6 +82,7 @@ export function treeTests() {
     const page = await open(t, "chain/item?key=claims/link-0", operator, PHONE);
     for (const link of links.slice(1, 6)) await button(page, `Children of claims/${link}`).click();
     await see(row(page, "claims/link-6"), "Open it to go deeper");
+    assert.equal(await button(page, "Cancel children").count(), 0);
     await audit(page, "tree-deep");
     await follow(page, "claims/link-6");
     await see(card(page, "Run").locator("dl"), /This part in all.*usd 6/);

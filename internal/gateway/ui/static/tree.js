@@ -141,8 +141,10 @@ function RunTree({ name, actions }) {
   const shown = useRef(data);
   shown.current = data ?? shown.current;
   const tree = shown.current;
-  if (!tree) return error && show({ error }, String);
-  const [{ children, removed }] = tree.items;
+  // Most items are part of no run, so a visible "Loading" would only flash.
+  if (!tree) return error ? show({ error }, String) : html`<div aria-busy="true" hidden />`;
+  const [{ children, removed, counts }] = tree.items;
+  const mayHaveUnfinished = tree.limited || counts.done + (counts.cancelled ?? 0) < counts.entries;
   const isParent = children > 0 || removed === "some";
   if (!isParent && !tree.top && !tree.top_removed) return undefined;
   const filter = () => {
@@ -158,7 +160,7 @@ function RunTree({ name, actions }) {
     ]),
     children > 0 && [
       html`<label class="choice"><input type="checkbox" checked=${hidesDone} onChange=${filter} />Hide what is done</label>`,
-      actions,
+      mayHaveUnfinished && actions,
     ],
   );
 }

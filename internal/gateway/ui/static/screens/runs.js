@@ -2,7 +2,7 @@
 // two segments, such as claims/monday/**, or those of a flat queue, such as claims/*.
 import { sumsList } from "../attempts.js";
 import { moment, number, plural } from "../format.js";
-import { useLive, useSession } from "../live.js";
+import { unfinishedCount, useLive, useSession } from "../live.js";
 import { counted, ifNoQueue, timeLeft } from "../queues.js";
 import { href, hrefWith } from "../route.js";
 import { LIMITED, REMOVED, treeProgress, treeStatus, treeSums } from "../tree.js";
@@ -15,7 +15,7 @@ const RUNS_PER_PAGE = 30;
 const JOBS_PER_PAGE = 10;
 
 /** @param {Run} run */
-const isUnfinished = ({ counts }) => [counts.ready, counts.held, counts.delayed, counts.blocked].some(Boolean);
+const isUnfinished = ({ counts }) => unfinishedCount(counts) > 0;
 
 /**
  * Ranks a run: 3 if an item is held, 2 if it is otherwise unfinished, 1 if it has parked items, and else 0.
