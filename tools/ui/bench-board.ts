@@ -94,7 +94,7 @@ export async function largeBoard(keys: "flat" | "nested", load: "idle" | "busy")
     await working;
     await node.stop();
   };
-  return { ...node, stop, name: `${keys}, ${load}`, pattern };
+  return { ...node, stop, name: `${keys}, ${load}` };
 }
 
 export type LargeBoard = Awaited<ReturnType<typeof largeBoard>>;

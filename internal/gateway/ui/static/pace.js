@@ -1,7 +1,7 @@
 // Bounds what an open tab costs the node. The node says in each answer how long it has worked on it.
 
-/** All loads of a tab together keep the node busy for this part of the time. */
-const TAB_SHARE = 0.03;
+/** All loads of a tab together may keep the node busy for this part of the time. Serving HTTP and collecting garbage come on top. */
+const TAB_SHARE = 0.025;
 /** Each load may take this part whatever the others cost, so that a cheap one stays fresh beside a costly one. */
 const OWN_SHARE = 0.003;
 /** On an overloaded node even small reads take long, and a screen must still follow the board. */
