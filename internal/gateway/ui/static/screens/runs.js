@@ -105,7 +105,7 @@ const jobsCard = ({ items, next, limited }, after) =>
   ]);
 
 export function Runs() {
-  const { params, scope } = useSession();
+  const { params, scope, counts } = useSession();
   const pattern = params.pattern ?? scope;
   const query = { pattern, after: params.after, limit: RUNS_PER_PAGE };
   const jobQuery = { pattern, after: params.jobs_after, limit: JOBS_PER_PAGE };
@@ -113,7 +113,7 @@ export function Runs() {
   /** @type {Loaded<Answer<"listTrees">>} */
   const jobs = useLive((get) => get("trees", jobQuery).catch(ifNoQueue({ items: [] })), [jobQuery], { everyMs: 3000 });
   return html`
-    ${filters([["pattern", "Key pattern", scope ?? "claims/eval-*/**"]], { jobs_after: "" })}
+    ${filters([["pattern", "Key pattern", mainQueue({ counts, scope })]], { jobs_after: "" })}
     ${!groups.error && show(jobs, (page) => jobsCard(page, params.jobs_after))}
     ${show(groups, ({ rows, next }) => card("By name", [runTable(rows), pager("after", params.after, next)]))}`;
 }
