@@ -7,17 +7,18 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// statusIndex holds five sets of items by key, so that reads find them without a walk over the many ready and done ones.
+// statusIndex holds six sets of items by key, so that reads find them without a walk over the many ready and done ones.
 // The first three sets have the held, parked and delayed items. The set at triedSlot has the items that are parked, being
-// retried or often sent back. The one at diskSlot has the ready items that some workers' disks cannot hold.
-type statusIndex [5]struct {
+// retried or often sent back. The one at diskSlot has the ready items that some workers' disks cannot hold. The one at
+// questionSlot has the ready items that may need a person although no job is waiting for them.
+type statusIndex [6]struct {
 	items     packedMap
 	published *packedMap // the copy that Views hold; nil after a change
 }
 
-type publishedStatuses [5]*packedMap
+type publishedStatuses [6]*packedMap
 
-const triedSlot, diskSlot = 3, 4
+const triedSlot, diskSlot, questionSlot = 3, 4, 5
 
 // Retrying tells whether an item is unfinished after an earlier attempt. It is false if the last attempt ended only because its
 // job began to wait, for other items or for the clock.
@@ -32,6 +33,12 @@ func Retrying(l *boardpb.Lease) bool {
 
 func isTried(l *boardpb.Lease) bool {
 	return Retrying(l) || l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED || leaseinfo.HasManyRounds(l)
+}
+
+// mayNeedPerson is true for an open question, and for an assigned item that was retried, because a job may have asked with that.
+func mayNeedPerson(l *boardpb.Lease) bool {
+	isAssignedAgain := l.GetAssignee() != "" && l.Retried != nil
+	return (l.GetQuestion() || isAssignedAgain) && isReady(l)
 }
 
 func statusSlot(s boardpb.ItemStatus) (slot int, indexed bool) {
@@ -55,6 +62,10 @@ func (x *statusIndex) add(l *boardpb.Lease, stored *packed) {
 		x[diskSlot].items.Set(stored.key(), stored)
 		x[diskSlot].published = nil
 	}
+	if mayNeedPerson(l) {
+		x[questionSlot].items.Set(stored.key(), stored)
+		x[questionSlot].published = nil
+	}
 	if isTried(l) {
 		x[triedSlot].items.Set(stored.key(), stored)
 		x[triedSlot].published = nil
@@ -69,6 +80,10 @@ func (x *statusIndex) remove(l *boardpb.Lease) {
 	if isLeftToOtherDisks(l) {
 		x[diskSlot].items.Delete(l.Key)
 		x[diskSlot].published = nil
+	}
+	if mayNeedPerson(l) {
+		x[questionSlot].items.Delete(l.Key)
+		x[questionSlot].published = nil
 	}
 	if isTried(l) {
 		x[triedSlot].items.Delete(l.Key)
@@ -105,6 +120,14 @@ func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) 
 	if tried := treesOf(b).statuses[triedSlot]; tried != nil {
 		const withLocks = false
 		tried.Ascend(from, peeking(each, withLocks))
+	}
+}
+
+// OpenQuestions is like TriedItems, for the ready items that are questions, or are assigned to somebody and were retried.
+func (b *Board) OpenQuestions(from string, each func(key string, l *boardpb.Lease) bool) {
+	if questions := treesOf(b).statuses[questionSlot]; questions != nil {
+		const withLocks = false
+		questions.Ascend(from, peeking(each, withLocks))
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A question is an item that a job posts for a person. No worker takes it, and people see it only while a job waits for it.
+// A question is an item that a job posts for a person. No worker takes it.
 // So a question that its job has left behind would stay ready for ever, and hold up whoever waits for its queue to end.
 // This file cancels such questions.
 

@@ -1,2 +1,2 @@
-// Package question tells a person whether a job is going to use the answer to what it has asked, and which jobs wait for an item.
+// Package question lists the open questions. It tells a person whether a job is going to use an answer, and which jobs wait for an item.
 package question

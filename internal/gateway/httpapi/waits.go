@@ -28,7 +28,7 @@ func waitRoutes() group {
 			handler: handle(getClaimWait), answer: "key wait:JobWait" + items},
 		{method: "GET", path: onBoard + "/waits/{key...}", id: "getWaits", summary: "Read the waits, parents or children of any item",
 			handler: handle(getWaits), answer: "key waits:[JobWait] parents:[string]" + items},
-		{method: "GET", path: onBoard + "/asked", id: "listAsked", summary: "List the assigned items for which a job waits now",
+		{method: "GET", path: onBoard + "/asked", id: "listAsked", summary: "List the open questions, and the assigned items for which a job waits",
 			handler: handle(listAsked), answer: items},
 		{method: "POST", path: onBoard + "/items/answer", id: "answerItem", summary: "Complete an item that is assigned to you; a message says if no job is going to use the answer",
 			handler: handle(answerItem), answer: "Result"},

@@ -91,17 +91,12 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 	return nil
 }
 
-// listAsked lists the open questions: the ready items that are assigned to somebody, and that a job is waiting for. An item comes
-// once, even if several jobs wait for it.
 func (p *waitsPage) listAsked() {
-	// Each entry of the index begins with an item's key and a NUL, so this start lies past all entries of the item After.
-	p.board.Asked(p.query.After+"\x01", func(a *boardpb.Awaited) bool {
-		isOpen := p.board.Lease(a.Item).Status() == boardpb.ItemStatus_ITEM_STATUS_READY
-		if !isOpen || a.Item == p.last {
-			return true
+	for a := range question.Open(p.board, p.query.After) {
+		if !p.addItem(a, itemAsItIsNow) {
+			return
 		}
-		return p.addItem(a, itemAsItIsNow)
-	})
+	}
 }
 
 // listLeft lists the unfinished items that the jobs of cancelled items have left behind.
@@ -186,7 +181,7 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 		return true
 	}
 	row := &wirepb.AwaitedRow{Key: a.Item, Assignee: a.Assignee, Child: b.Awaited(a.Key, "", a.Item) != nil}
-	if b.Scope().Reaches(a.Key) {
+	if a.Key != "" && b.Scope().Reaches(a.Key) {
 		row.Parent = a.Key
 	}
 	l := b.Lease(a.Item)
@@ -204,6 +199,8 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 		row.Status, row.By, row.ResultRef = "done", l.Owner, l.ResultRef
 	case marktext.Standing(l) != "":
 		row.Status, row.Reason = marktext.Standing(l), marktext.Cause(board.WithinScope(b, l))
+	case p.query.List == wirepb.WaitsQuery_LIST_ASKED:
+		row.Status, row.Reason = l.Status().Word(), question.WhyUnawaited(b, l).GetMessage()
 	default:
 		row.Status, row.Reason = l.Status().Word(), board.FailureOf(l)
 	}

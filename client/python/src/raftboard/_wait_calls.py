@@ -28,7 +28,7 @@ class JobWaitCalls(Client):
             yield Awaited.parse(row)
 
     async def asked(self) -> AsyncIterator[Awaited]:
-        """Iterate over the questions that jobs wait for. Each is an item whose `assignee` must answer its `input`."""
+        """Iterate over the open questions. Each is an item whose `assignee` must answer its `input`."""
         async for row in self._rows(get("asked"), "items"):
             yield Awaited.parse(row)
 

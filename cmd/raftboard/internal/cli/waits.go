@@ -27,15 +27,21 @@ func (rem *Remote) AllWaits(ctx context.Context, b *client.Board, q *wirepb.Wait
 	return all, Refused(err)
 }
 
-// AskedText says whom the jobs of a pattern wait for, or is "". It is only a remark, so it reads one page and ignores an error.
+// AskedText says whose answer the jobs or the questions of a pattern wait for, or is "". It is only a remark, so it reads one page and ignores an error.
 func (con *Console) AskedText(ctx context.Context, b *client.Board, pattern string) string {
 	page, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, WithoutValues: true}, client.ReadOptions{})
-	rows := slices.DeleteFunc(page.GetItems(), func(row *wirepb.AwaitedRow) bool { return !keyset.Match(pattern, row.Parent) })
+	rows := slices.DeleteFunc(page.GetItems(), func(row *wirepb.AwaitedRow) bool {
+		return !keyset.Match(pattern, row.Key) && !keyset.Match(pattern, cmp.Or(row.Parent, row.Key))
+	})
 	if len(rows) == 0 {
 		return ""
 	}
-	text := con.Hint("waiting: $parent needs an answer from $name, who gives it with: {answer $key}", rows[0].Parent, rows[0].Assignee,
-		cmp.Or(rows[0].InputRef, rows[0].Key))
+	first := rows[0]
+	waiting := first.Parent
+	if waiting == "" || first.Reason != "" { // no job is waiting for this one
+		waiting = first.Key
+	}
+	text := con.Hint("waiting: $item needs an answer from $name, who gives it with: {answer $key}", waiting, first.Assignee, cmp.Or(first.InputRef, first.Key))
 	if len(rows) > 1 {
 		text += "; without arguments, that command lists the other questions"
 	}

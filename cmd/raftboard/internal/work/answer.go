@@ -99,7 +99,7 @@ func (a *app) listAsked(ctx context.Context, b *client.Board) error {
 	if err != nil {
 		return err
 	}
-	view := render.View{Table: &render.Table{Empty: "no job waits for an answer", Columns: render.Cols("KEY", "FOR", "FROM", "SINCE", "QUESTION")}}
+	view := render.View{Table: &render.Table{Empty: "no question is open", Columns: render.Cols("KEY", "FOR", "FROM", "SINCE", "QUESTION")}}
 	for _, row := range all.Items {
 		question := render.Raw(row.Input).Text()
 		if row.InputFiles > 0 { // first, because a long cell is cut
@@ -108,6 +108,9 @@ func (a *app) listAsked(ctx context.Context, b *client.Board) error {
 		ref := cmp.Or(row.InputRef, row.Key)
 		view.Table.Row(ref, row.Assignee, row.Parent, render.Time(row.PostedWallMs), question)
 		view.Names = append(view.Names, ref)
+		if row.Reason != "" && !a.console.Out.Machine() {
+			defer a.console.Warn("note on %s: %s", ref, render.Safe(row.Reason))
+		}
 	}
 	view.SetList(jsonform.Asked(all), "items")
 	if len(all.Items) > 0 && !a.console.Out.Machine() {

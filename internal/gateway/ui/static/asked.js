@@ -1,8 +1,8 @@
-// The questions of jobs, called asks here: items that a job has assigned to a person, and for which it waits.
+// The questions of jobs, called asks here: items that are assigned to a person, usually by a job that waits for them.
 // The questions that agents send as messages are in questions.js.
 import { answerActions, loadQuestion, questionText } from "./actions/answer.js";
 import { fileList } from "./attachments.js";
-import { plural } from "./format.js";
+import { plural, visible } from "./format.js";
 import { allPages, hasWorkQueue, isAuthenticated, useLive, useSession } from "./live.js";
 import { processesOf } from "./processes.js";
 import { ifNoQueue } from "./queues.js";
@@ -63,6 +63,12 @@ export function useAsks(session) {
   });
 }
 
+/** `reason` says why no job is going to use an answer. @param {AwaitedRow} row */
+function whoWaits({ parent, reason }) {
+  if (reason) return html`<p class="notice warn"><span>You can answer, but ${visible(reason)}.</span>${parent && itemsLink(parent)}</p>`;
+  return parent && html`<small>${itemsLink(parent)} waits for the answer.</small>`;
+}
+
 /** @param {{row: AwaitedRow}} props */
 function Ask({ row }) {
   const session = useSession();
@@ -74,7 +80,7 @@ function Ask({ row }) {
     ${show(loaded, (asking) => [
       questionText(asking),
       asking.ref && fileList(asking.ref, asking.attachments),
-      row.parent && html`<small>${itemsLink(row.parent)} waits for the answer.</small>`,
+      whoWaits(row),
       isMine(row, session) ? answerActions(row, asking) : html`<small>Only ${row.for} can answer.</small>`,
     ])}
   </article>`;
