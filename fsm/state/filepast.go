@@ -173,22 +173,30 @@ func (b *Board) FilesUnder(dir string) (files []*boardpb.File) {
 }
 
 // FileVersion is a file as one of its versions, or nil if that is not kept or never was.
-func (b *Board) FileVersion(number, version uint64) *boardpb.File {
+func (b *Board) FileVersion(number, version uint64) (found *boardpb.File) {
+	b.FileStates(number, func(f *boardpb.File) bool {
+		if f.Version == version && !f.Deleted {
+			found = f
+		}
+		return found == nil
+	})
+	return found
+}
+
+// FileStates calls each for the states of a file that are kept, the newest first, until it answers false. The newest may be a
+// deletion, which has the version of the text that it has deleted.
+func (b *Board) FileStates(number uint64, each func(*boardpb.File) bool) {
 	f := b.Today().File(number)
+	if f == nil || !each(f) {
+		return
+	}
 	b.FileChanges(func(c *boardpb.FileChange) bool {
 		if c.File != number {
 			return true
 		}
-		if f != nil && f.Version == version && !f.Deleted {
-			return false
-		}
 		f, _ = undone(f, c)
-		return f != nil
+		return f != nil && each(f)
 	})
-	if f == nil || f.Version != version || f.Deleted {
-		return nil
-	}
-	return f
 }
 
 // FileByRef is what a ref to a file means, as one of its versions; without a number the last one. If
@@ -221,6 +229,11 @@ func (b *Board) fileEntry(ref Ref) *boardpb.Entry {
 	if f == nil {
 		return nil
 	}
+	return EntryOfFile(f)
+}
+
+// EntryOfFile is a state of a file in the form of a key's version, without its text.
+func EntryOfFile(f *boardpb.File) *boardpb.Entry {
 	return &boardpb.Entry{Key: FileKey(f.Number), Version: f.Version, Author: f.Author, ActingFor: f.ActingFor, Loop: f.Loop, TMs: f.TMs,
 		WallMs: f.WallMs, Rev: f.Rev, Execution: f.Execution}
 }

@@ -210,6 +210,16 @@ func (b *Board) PhaseData(id string, version uint64) *boardpb.PhaseData {
 	return d
 }
 
+// PhaseVersions returns the retained versions of a phase's data, the oldest first.
+func (b *Board) PhaseVersions(id string) (versions []*boardpb.PhaseData) {
+	if data, _ := phaseDataTable.in(b.published).get(id, b.at); data != nil {
+		for _, v := range data.versions {
+			versions = append(versions, v.PhaseData)
+		}
+	}
+	return versions
+}
+
 func (e *encoder) phase(board string, v *boardpb.Phase) Sum {
 	e.start('P', board)
 	e.str(v.Id)

@@ -45,7 +45,7 @@ func keyRoutes() group {
 }
 
 type getKeyInput struct {
-	Key         string `path:"key" doc:"A key, or KEY@VERSION."`
+	Key         string `path:"key" doc:"A key, or a version: KEY@2, file:f-3@2 or phase:draft@2."`
 	Raw         bool   `query:"raw" doc:"Answer with the stored bytes alone instead of this object."`
 	IfMatch     string `header:"If-Match" doc:"Answer 412 unless the key has one of these ETags."`
 	IfNoneMatch string `header:"If-None-Match" doc:"Answer 304 if the key has one of these ETags."`
@@ -95,7 +95,7 @@ func getKey(q *request, in *getKeyInput) (jsonform.Object, error) {
 }
 
 type historyInput struct {
-	Key           string `path:"key"`
+	Key           string `path:"key" doc:"A key, a shared file such as file:f-3, or a phase such as phase:draft."`
 	Limit         uint32 `query:"limit" doc:"The default is 50, and a page holds at most 500."`
 	BeforeVersion uint64 `query:"before_version" doc:"The last version of the previous page."`
 	readingPast

@@ -135,6 +135,9 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	case *wirepb.ReadRequest_Get:
 		return get(b, q.Get, answer)
 	case *wirepb.ReadRequest_History:
+		if ref, found := fileOrPhaseOf(q.History); found {
+			return historyOfFileOrPhase(b, actor, ref, q.History, answer)
+		}
 		return history(b, q.History, answer)
 	case *wirepb.ReadRequest_List:
 		return list(b, q.List, answer)
@@ -441,6 +444,12 @@ func BoardRows(view *state.View, actor *boardpb.Actor) []*wirepb.BoardRow {
 func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 	if ref, _ := state.ParseRef(request.GetContent().GetKey()); ref.Kind == state.RefFile {
 		return boardpb.Surface_SURFACE_FILE
+	}
+	if ref, found := fileOrPhaseOf(request.GetHistory()); found {
+		if ref.Kind == state.RefFile {
+			return boardpb.Surface_SURFACE_FILE
+		}
+		return boardpb.Surface_SURFACE_PHASE
 	}
 	switch request.Query.(type) {
 	case *wirepb.ReadRequest_Get, *wirepb.ReadRequest_History, *wirepb.ReadRequest_List, *wirepb.ReadRequest_Dump, *wirepb.ReadRequest_View,

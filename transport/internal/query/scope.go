@@ -35,7 +35,9 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 	case *wirepb.ReadRequest_Get:
 		return keys(q.Get.Key)
 	case *wirepb.ReadRequest_History:
-		return keys(q.History.Key)
+		if _, isNoKey := fileOrPhaseOf(q.History); !isNoKey {
+			return keys(q.History.Key)
+		}
 	case *wirepb.ReadRequest_Attachments:
 		return keys(keyOfFiles(q.Attachments))
 	case *wirepb.ReadRequest_Steps:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -381,7 +382,11 @@ func showingVersion(e *boardpb.Entry) []shown {
 	if e == nil || e.Deleted {
 		return nil
 	}
-	return []shown{{ref: state.Ref{Kind: state.RefKey, Key: e.Key}.String(), version: e.Version, author: e.Author, copies: e.Triggered}}
+	ref := e.Key // that of a file or a phase has its kind in front already
+	if !strings.Contains(ref, ":") {
+		ref = state.Ref{Kind: state.RefKey, Key: e.Key}.String()
+	}
+	return []shown{{ref: ref, version: e.Version, author: e.Author, copies: e.Triggered}}
 }
 
 // showingCause lists the record whose value a trigger has copied into an item's input.
