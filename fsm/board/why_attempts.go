@@ -8,6 +8,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/reasons"
 )
 
 // whyAttempts makes the rows of `raftboard why` that say how the last attempt at an item ended, which failure came before
@@ -16,11 +17,11 @@ func whyAttempts(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	if len(l.Previous) > 0 {
 		p := l.Previous[0]
 		rows = append(rows, WhyRow{What: "before", Who: p.Owner, Since: p.EndedWallMs,
-			About: fmt.Sprintf("generation %d ended: %s%s", p.Generation, endName(p.EndedBy), quoted(p.Reason))})
+			About: fmt.Sprintf("generation %d ended: %s%s", p.Generation, endName(p.EndedBy), quotedFailure(p.Reason))})
 	}
 	if p := leaseinfo.FailureBeforeReleases(l); p != nil {
 		row := WhyRow{What: "failed", Who: p.Owner, Since: p.EndedWallMs,
-			About: fmt.Sprintf("generation %d was the last to fail%s", p.Generation, quoted(leaseinfo.ReasonOf(p)))}
+			About: fmt.Sprintf("generation %d was the last to fail%s", p.Generation, quotedFailure(leaseinfo.ReasonOf(p)))}
 		if hasOutput(b, l.Key, p.Generation) {
 			row.Wording = hint.New("{logs-of $key $generation}", l.Key, p.Generation)
 		}
@@ -35,6 +36,14 @@ func whyAttempts(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		}
 	}
 	return rows
+}
+
+// quotedFailure puts the line that stands for a failure first, because a narrow table cuts off the rest.
+func quotedFailure(reason string) string {
+	if line := reasons.Line(reason); line != reason {
+		return quoted(line) + "; in full" + quoted(reason)
+	}
+	return quoted(reason)
 }
 
 // hasOutput tells whether the board has the output of an attempt. Attempts that ran in one job share the log of one of them.

@@ -10,6 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/reasons"
 )
 
 const (
@@ -76,13 +77,13 @@ func InGroup(id string) (func(*boardpb.Lease) bool, *boardpb.Result) {
 	if err != nil || id != groupID(want) {
 		return nil, badField("failure", "give the id of a group of failures, which has 16 hexadecimal digits")
 	}
-	var t template
+	var t reasons.Template
 	return func(l *boardpb.Lease) bool {
 		f, failed := lastFailure(l)
 		if failed {
-			t.fill(f.reason, l.Key)
+			t.Fill(f.reason, l.Key)
 		}
-		return failed && t.id() == want
+		return failed && t.ID() == want
 	}, nil
 }
 
@@ -92,9 +93,9 @@ func GroupOf(l *boardpb.Lease) string {
 	if !failed {
 		return ""
 	}
-	var t template
-	t.fill(f.reason, l.Key)
-	return groupID(t.id())
+	var t reasons.Template
+	t.Fill(f.reason, l.Key)
+	return groupID(t.ID())
 }
 
 func groupID(id uint64) string { return fmt.Sprintf("%016x", id) }
@@ -119,10 +120,10 @@ func FailuresOf(b *state.Board, pattern string, limit uint32) (Failures, *boardp
 		return cmp.Or(cmp.Compare(groups[b].Count, groups[a].Count), cmp.Compare(a, b))
 	})
 	out.Others = out.Total
-	var t template
+	var t reasons.Template
 	for _, id := range ids[:min(len(ids), bounded(limit, groupsDefault, groupsMax))] {
 		g := groups[id]
-		t.fill(g.ExampleReason, g.ExampleKey)
+		t.Fill(g.ExampleReason, g.ExampleKey)
 		g.ID, g.Reason = groupID(id), t.String()
 		out.Groups = append(out.Groups, g)
 		out.Others -= g.Count
@@ -133,7 +134,7 @@ func FailuresOf(b *state.Board, pattern string, limit uint32) (Failures, *boardp
 // countFailures adds the failed items to their groups. If an item needs a new group and there are groupsTracked already, it
 // calls whenFull instead, and exact is false.
 func (s selection) countFailures(groups map[uint64]*FailureGroup, whenFull func(map[uint64]*FailureGroup)) (out Failures, exact bool) {
-	var t template
+	var t reasons.Template
 	exact = true
 	s.b.TriedItems(s.prefix, s.matching(func(l *boardpb.Lease) {
 		f, failed := lastFailure(l)
@@ -146,8 +147,8 @@ func (s selection) countFailures(groups map[uint64]*FailureGroup, whenFull func(
 		}
 		out.Total++
 		out.Parked += isParked
-		t.fill(f.reason, l.Key)
-		id := t.id()
+		t.Fill(f.reason, l.Key)
+		id := t.ID()
 		g := groups[id]
 		if g == nil && len(groups) == groupsTracked {
 			exact = false

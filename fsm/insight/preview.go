@@ -7,6 +7,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/reasons"
 	"raftboard/internal/system/lazyregexp"
 )
 
@@ -41,17 +42,16 @@ func decodeEscapes(run string) (text string) {
 	return text
 }
 
-// ErrorPreview is the end of an item's last error, because a traceback has its message there. Its Text is empty
-// if there is no error.
+// ErrorPreview is the line that stands for an item's last error. Its Text is empty if there is no error.
 func ErrorPreview(l *boardpb.Lease) Preview {
 	if f, failed := lastFailure(l); failed {
-		return endOf(leaseinfo.WithReplacedInput(l, f.reason))
+		return endOf(reasons.Line(leaseinfo.WithReplacedInput(l, f.reason)))
 	}
 	// A running item that gets here has no current failure. board.FailureOf would report one from before the item was retried.
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		return Preview{}
 	}
-	return endOf(board.FailureOf(l))
+	return endOf(reasons.Line(board.FailureOf(l)))
 }
 
 func endOf(text string) Preview {

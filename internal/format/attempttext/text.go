@@ -11,6 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/units"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/reasons"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -89,7 +90,7 @@ func Progress(a *wirepb.AttemptRow) string {
 
 // Latest is the progress and the last line of an attempt, or "".
 func Latest(a *wirepb.AttemptRow) string {
-	if strings.HasSuffix(strings.TrimSpace(a.GetReason()), a.GetLastLine()) { // Course shows the line, as the end of the reason
+	if strings.HasSuffix(strings.TrimSpace(a.GetReason()), a.GetLastLine()) { // Course shows this line of the reason, or a better one
 		return Progress(a)
 	}
 	return Join(Progress(a), labelled("last line: ", a.GetLastLine()))
@@ -207,10 +208,10 @@ func labelled(label, text string) string {
 	return label + text
 }
 
-// brief puts a reason on one line. A long one keeps both ends, since it begins with the exit status and ends with the cause.
+// brief is the line that stands for a reason. A long one keeps both ends, since it begins with the exit status and may end with the cause.
 func brief(reason string) string {
 	const head, tail = 50, 150
-	runes := []rune(strings.Join(strings.Fields(reason), " "))
+	runes := []rune(strings.Join(strings.Fields(reasons.Line(reason)), " "))
 	if len(runes) <= head+tail {
 		return string(runes)
 	}

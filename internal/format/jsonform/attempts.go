@@ -47,6 +47,7 @@ func processRow(row *wirepb.ProcessRow) Object {
 	o.AddSet("draining", row.Draining)
 	o.AddSet("last_error_key", row.LastErrorKey)
 	o.AddSet("last_error", row.LastError)
+	addReasonLine(&o, "last_error_line", row.LastError)
 	return o
 }
 
@@ -65,6 +66,7 @@ func Attempt(row *wirepb.AttemptRow) Object {
 		o.Add("ended_by", EnumWord(row.EndedBy.String(), "ENDED_BY_"))
 	}
 	o.AddSet("reason", row.Reason)
+	addReasonLine(&o, "reason_line", row.Reason)
 	o.AddSet("stopped", row.Stopped)
 	if row.QuietMs != nil {
 		o.Add("quiet_ms", *row.QuietMs)

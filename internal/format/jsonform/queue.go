@@ -83,6 +83,7 @@ func ItemWithStatus(item *wirepb.ItemResult) Object {
 	}
 	o.Add("status", item.StatusWord())
 	o.AddSet("reason", item.Reason)
+	addReasonLine(&o, "reason_line", item.Reason)
 	o.AddSet("blocked_by", item.BlockedBy)
 	o.Add("posted_pos", item.PostedPos)
 	return o

@@ -60,6 +60,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 		o.AddSet("ended_at", Time(l.GetEndedWallMs()))
 	}
 	o.AddSet("reason", l.GetReason())
+	addReasonLine(&o, "reason_line", l.GetReason())
 	o.AddSet("result_ref", l.GetResultRef())
 	o.AddSet("previous", Previous(l.GetPrevious()))
 	if p := leaseinfo.FailureBeforeReleases(l); p != nil {

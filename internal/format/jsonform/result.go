@@ -119,6 +119,7 @@ func Previous(list []*boardpb.Previous) []Object {
 			"ended_by", EnumWord(p.GetEndedBy().String(), "ENDED_BY_"))
 		o.AddSet("loop", p.GetLoop())
 		o.AddSet("reason", p.GetReason())
+		addReasonLine(&o, "reason_line", p.GetReason())
 		o.AddSet("partial_refs", p.GetPartialRefs())
 		o.AddSet("input_ref", p.GetInputRef())
 		o.AddSet("outdated_refs", p.GetOutdatedRefs())

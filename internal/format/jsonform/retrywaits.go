@@ -15,6 +15,7 @@ func RetryWaits(waits *wirepb.RetryWaits, word func(*boardpb.Wording) string) (o
 		row.AddSet("next_in_ms", w.NextInMs)
 		row.AddSet("need_second_slot", w.NeedSecondSlot)
 		row.AddSet("failure", w.Failure)
+		addReasonLine(&row, "last_error_line", w.LastError)
 		return append(row, Obj("last_error_key", w.LastErrorKey, "last_error", w.LastError,
 			"message", attempttext.Waiting(w), "hint", word(attempttext.HowToEnd(w)))...)
 	}))

@@ -17,6 +17,7 @@ func AwaitedRow(row *wirepb.AwaitedRow) Object {
 	o.AddSet("by", row.By)
 	o.AddSet("for", row.Assignee)
 	o.AddSet("reason", row.Reason)
+	addReasonLine(&o, "reason_line", row.Reason)
 	o.AddSet("unreadable", row.Unreadable)
 	addAttachments(&o, "attachments", row.Attachments)
 	o.AddSet("mark", markObject(row.ResultMark))

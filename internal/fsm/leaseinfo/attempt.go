@@ -53,9 +53,19 @@ func ReplacedInput(l *boardpb.Lease) string {
 // since.
 func WithReplacedInput(l *boardpb.Lease, reason string) string {
 	if ref := ReplacedInput(l); ref != "" && reason != "" && !l.Cancelled {
-		return reason + " (with the earlier input " + ref + ")"
+		return reason + earlierInput + ref + ")"
 	}
 	return reason
+}
+
+const earlierInput = " (with the earlier input "
+
+// CutReplacedInput splits a reason from what WithReplacedInput has added to it, which may be nothing.
+func CutReplacedInput(text string) (reason, added string) {
+	if at := strings.LastIndex(text, earlierInput); at >= 0 && strings.HasSuffix(text, ")") {
+		return text[:at], text[at:]
+	}
+	return text, ""
 }
 
 // ReasonOf says why an attempt failed, even if its worker gave no reason.

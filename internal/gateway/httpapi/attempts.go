@@ -23,15 +23,15 @@ func attemptRoutes() group {
 		{method: "GET", path: onBoard + "/trees", id: "listTrees", summary: "List the jobs that have children and no parent, each with the totals of its tree",
 			handler: handle(listTrees), answer: "rev:int items:[TreeItem] next? limited?:bool"},
 	}, shapes: shapes{
-		"Attempt": `key generation:int attempt?:int worker process?:Process began_wall_ms?:int ran_ms:int ended_by? reason? quiet_ms?:int
+		"Attempt": `key generation:int attempt?:int worker process?:Process began_wall_ms?:int ran_ms:int ended_by? reason? reason_line? quiet_ms?:int
 			last_line? progress? progress_wall_ms?:int counts?:{number} printed_bytes?:int stdout_is_result?:bool log_gone?:bool failed_files?:int
 			rejected?:bool log_withheld?:bool shares_key? stopped?:bool`,
 		"LogPiece": "stdout:bool text data? dropped?:int",
 		"Process":  "host pid:int slot?:int worker_id? pattern? backs_off_alone?:bool",
 		"ProcessRow": `process:Process failures:int backing_off:bool probe_in_ms?:int rides_out_ms?:int failing_slots?:[int] failing_groups?:[string]
-			retry_for_ms?:int rests_ms?:int draining?:bool last_error_key? last_error?`,
+			retry_for_ms?:int rests_ms?:int draining?:bool last_error_key? last_error? last_error_line?`,
 		"RetryWait": `pattern items:int rides_out:bool ends_in_ms:int pausing?:int next_in_ms?:int need_second_slot?:int failure?
-			last_error_key last_error message hint`,
+			last_error_key last_error last_error_line? message hint`,
 		"Run": "counts:Counts sums:{number} began_at?:time ended_at?:time removed?:int perhaps_removed?:int",
 		"TreeItem": `key depth:int status standing? incomplete?:bool wait? sleeping?:bool forgotten?:bool shared?:bool own:{number}
 			counts:Counts sums:{number} children:int next? removed?`,

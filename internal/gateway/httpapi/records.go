@@ -14,7 +14,7 @@ func recordShapes() shapes {
 			has_attachments?:bool depth?:int retried?:Retried time_limit_in_ms?:int finish_only?:bool rule? open?:bool cancelled?:bool locks?:[PathLock] offered?:bool results?:[Result]
 			...Mark ...InputNotes`,
 		"Problem":  "type? title status:int detail? next_step? ...Result text? ref? add_namespace?:Namespace " + steeredCounts,
-		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] input_ref? outdated_refs?:[string] forgotten?:bool partial_omitted?:int ended_at?:time",
+		"Previous": "owner generation:int ended_by loop? reason? reason_line? partial_refs?:[string] input_ref? outdated_refs?:[string] forgotten?:bool partial_omitted?:int ended_at?:time",
 		"Need":     "key result_ref? purged?:bool",
 		"Ended":    "key generation:int cause time path?",
 		"PathLock": `path holder loop generation?:int item? since?:time expires_in_ms?:int ttl_ms?:int waiting?:bool renewed?:bool
@@ -35,7 +35,7 @@ func recordShapes() shapes {
 		"InputGaps":    "gone?:int perhaps_gone?:int parked?:int invalidated?:int feeders?:int outdated_by? doubtful_source?",
 		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
-			ttl_ms?:int acquired_at?:time attempts:int max_attempts?:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
+			ttl_ms?:int acquired_at?:time attempts:int max_attempts?:int posted:bool ended_by? ended_at?:time reason? reason_line? result_ref? previous?:[Previous]
 			last_failure?:Previous rounds?:Rounds
 			standing? standing_reason? moot?:bool incomplete?:bool held_up_by? lacks_input?:bool
 			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int

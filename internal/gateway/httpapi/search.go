@@ -73,7 +73,7 @@ func search(q *request, in *struct {
 	Status      string `query:"status" enum:"ready delayed blocked held stalled retrying looping outdated parked lacks_input cancelled done landing held_up" doc:"A stalled item is held with less than half of its lease left. A retrying one is unfinished after an earlier attempt. A looping one was sent back by jobs at least five times, and its review goes on. An outdated one waits to be redone or accepted. lacks_input finds those that are parked because an input is gone or invalidated. Under work --git, landing finds what waits to land, and held_up what cannot land now."`
 	Holder      string `query:"holder" doc:"Only what this principal holds or has completed."`
 	Failure     string `query:"failure" doc:"Only the items of the group with this id in GET /failures."`
-	Previews    bool   `query:"previews" doc:"Add the start of each input, result or value, and the end of each error. Results and values then count as read."`
+	Previews    bool   `query:"previews" doc:"Add the start of each input, result or value, and the line of each error that says most. Results and values then count as read."`
 	Count       bool   `query:"count" doc:"Add the total of all pages."`
 	OldestFirst bool   `query:"oldest_first" doc:"Return one page with the items of a status that were claimed longest ago."`
 }) (jsonform.Object, error) {

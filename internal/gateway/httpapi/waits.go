@@ -34,7 +34,7 @@ func waitRoutes() group {
 			handler: handle(answerItem), answer: "Result"},
 	}, shapes: shapes{
 		"JobWait": "name state sleep?:bool any?:bool patterns?:[string] pending:int done:int failed:int since:time ends_in_ms?:int failure?",
-		"AwaitedItem": `key status parent? input?:any input_ref? input_files?:int result?:any result_ref? by? for? reason? unreadable? attachments?:[Attachment]
+		"AwaitedItem": `key status parent? input?:any input_ref? input_files?:int result?:any result_ref? by? for? reason? reason_line? unreadable? attachments?:[Attachment]
 			mark?:MarkedRef child?:bool question?:bool posted?:time`,
 	}}
 }

@@ -15,6 +15,7 @@ import (
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
+	"raftboard/internal/fsm/reasons"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/network/inprocess"
@@ -316,7 +317,7 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	default:
 		return line + ": " + item.Reason + "; " + outdatedAdvice + "; bb_read shows the old result"
 	}
-	text := item.Reason // shown below the line; a result takes its place
+	text := reasons.Line(item.Reason) // shown below the line; a result takes its place
 	switch item.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_DONE:
 		if item.ResultGone && item.ResultRef == "" {

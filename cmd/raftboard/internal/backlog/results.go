@@ -21,6 +21,7 @@ import (
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
+	"raftboard/internal/fsm/reasons"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -425,7 +426,7 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 		cells[len(cells)-1] = "(withheld: your token does not reach " + item.ResultRef + ")"
 	}
 	if r.flags.showsStatus() {
-		cells = append(cells, item.StatusWord(), reasonOf(item))
+		cells = append(cells, item.StatusWord(), reasons.Line(reasonOf(item)))
 	}
 	cells = append(cells, sumCells(item, r.flags.sums)...)
 	// A landing records what became of the job's changes in Git. The table's header may have been printed without this column,

@@ -14,6 +14,7 @@ import (
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
+	"raftboard/internal/fsm/reasons"
 	"raftboard/internal/worker/diskname"
 	wirepb "raftboard/transport/pb"
 )
@@ -135,7 +136,7 @@ func (a *app) explainNotDone(ctx context.Context, b *client.Board, pattern strin
 	text := fmt.Sprintf("%s has ended with %s", pattern, queueText(queue))
 	firstKey := ""
 	for _, item := range causes[:min(len(causes), namedReasons)] {
-		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, marktext.StatusWord(item), render.Safe(cli.StuckReason(item)))
+		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, marktext.StatusWord(item), render.Safe(reasons.Line(cli.StuckReason(item))))
 		firstKey = cmp.Or(firstKey, item.Key)
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: text,

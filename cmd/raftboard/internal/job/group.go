@@ -52,7 +52,7 @@ func (e *UnfinishedError) Error() string {
 	if e.Output == "" {
 		return text
 	}
-	return text + ": " + lastBytes(e.Output, reasonBytes-len(" without completing its item"))
+	return text + ": " + errorAndEnd(e.Output, reasonBytes-len(" without completing its item"))
 }
 
 // StoppedError says that a command was told to stop before it ended.

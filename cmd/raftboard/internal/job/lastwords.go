@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/reasons"
 	"raftboard/internal/worker/redraw"
 )
 
@@ -62,7 +63,7 @@ func (t *tail) words(mask Mask) string {
 			}
 		}
 	}
-	return strings.Join(lines, " | ")
+	return strings.Join(lines, reasons.BetweenLines)
 }
 
 // addLastWords gives the error of Process.Wait the ends of both streams, because either may hold the cause.
@@ -78,12 +79,26 @@ func addLastWords(ending error, stdout, stderr tail, mask Mask) {
 // shareRoom joins the ends of both streams in at most room bytes. Each gets half of the room, plus what the other leaves unused.
 func shareRoom(stdout, stderr string, room int) string {
 	if stdout == "" || stderr == "" {
-		return lastBytes(stderr+stdout, room)
+		return errorAndEnd(stderr+stdout, room)
 	}
-	const between = " | stdout: "
-	room -= len(between)
-	stdout = lastBytes(stdout, max(room/2, room-len(stderr)))
-	return lastBytes(stderr, room-len(stdout)) + between + stdout
+	room -= len(reasons.BetweenStreams)
+	stdout = errorAndEnd(stdout, max(room/2, room-len(stderr)))
+	return errorAndEnd(stderr, room-len(stdout)) + reasons.BetweenStreams + stdout
+}
+
+// errorAndEnd shortens an output to its end. If that loses the line which names the error, as a long stack would, that line goes
+// in front.
+func errorAndEnd(output string, room int) string {
+	end, named := lastBytes(output, room), reasons.NamedError(output)
+	if named == "" || named == reasons.NamedError(end) {
+		return end
+	}
+	// A line that is too long keeps its start, which has the kind of the error.
+	if most := room * 3 / 4; len(named) > most {
+		named = strings.ToValidUTF8(named[:most], "")
+	}
+	named += reasons.BetweenLines
+	return named + lastBytes(output, room-len(named))
 }
 
 func lastBytes(text string, n int) string {

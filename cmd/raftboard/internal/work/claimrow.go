@@ -13,6 +13,7 @@ import (
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/marktext"
+	"raftboard/internal/fsm/reasons"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -55,13 +56,13 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 		}
 	case "parked":
 		word.Style = render.Warn
-		note = l.GetReason()
+		note = reasons.Line(l.GetReason())
 	case "done":
 		word.Style = render.Good
 		note = l.GetResultRef()
 	}
 	if note == "" && l.GetReason() != "" {
-		note = l.GetReason()
+		note = reasons.Line(l.GetReason())
 	}
 	if note == "" && word.Text == "free" && !l.GetPosted() {
 		note = "not in the queue: deleted, or never posted"

@@ -54,9 +54,9 @@ type Text struct {
 var exitStatus = lazyregexp.New(`the command ended with \d+`) // constant: as job.ExitError words it
 
 // A reason is the text that says why an attempt failed. It may quote the end of the command's output, and cut marks the
-// place where the beginning was cut off. How much was lost depends on the length of the item's names, so texts are compared
+// place where lines were cut out. How much was lost depends on the length of the item's names, so texts are compared
 // backwards from their ends.
-const cut = ": …"
+const cut = " …"
 
 // SameReason tells whether two reasons differ only where each names its own item.
 func SameReason(a, b Text) bool {

@@ -1,12 +1,9 @@
-package insight
+package reasons
 
 import (
 	"strings"
 	"testing"
 	"unicode/utf8"
-
-	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 )
 
 func TestAReasonKeepsWhatTellsFailuresApart(t *testing.T) {
@@ -29,8 +26,8 @@ func TestAReasonKeepsWhatTellsFailuresApart(t *testing.T) {
 		"panic: index out of range [5]\n\ngoroutine 1 [running]:\nmain.main()\n\t/src/main.go:12 +0x1d":   "panic: index out of range [<n>]",
 		"the command ended with 7: connecting | curl: (7) Failed to connect to localhost port 80 in 3 ms": "the command ended with 7: curl: (<n>) Failed to connect to localhost port <n> in <n> ms",
 	} {
-		var got template
-		if got.fill(reason, "claims/paris"); got.String() != want {
+		var got Template
+		if got.Fill(reason, "claims/paris"); got.String() != want {
 			t.Errorf("%q became %q, want %q", reason, got.String(), want)
 		}
 	}
@@ -38,9 +35,9 @@ func TestAReasonKeepsWhatTellsFailuresApart(t *testing.T) {
 
 func TestAnIdOfDigitsAloneStaysInItsGroup(t *testing.T) {
 	id := func(reason, key string) uint64 {
-		var of template
-		of.fill(reason, key)
-		return of.id()
+		var of Template
+		of.Fill(reason, key)
+		return of.ID()
 	}
 	if id("job 9f3a11c2 on lima failed", "claims/lima") != id("job 90311102 on 7 failed", "claims/7") {
 		t.Error("they are in two groups")
@@ -63,9 +60,9 @@ func TestTheReasonsOfOneOutageMakeOneGroup(t *testing.T) {
 		{"the id contains a slash", "the id requires a slash", false},
 		{"no data for May", "no data for Sun", false},
 	} {
-		var one, other template
-		one.fill(c.one, "claims/a")
-		if other.fill(c.other, "claims/b"); (one.id() == other.id()) != c.same {
+		var one, other Template
+		one.Fill(c.one, "claims/a")
+		if other.Fill(c.other, "claims/b"); (one.ID() == other.ID()) != c.same {
 			t.Errorf("got %q and %q", one.String(), other.String())
 		}
 	}
@@ -74,43 +71,9 @@ func TestTheReasonsOfOneOutageMakeOneGroup(t *testing.T) {
 func FuzzATemplateIsOneLineOfText(f *testing.F) {
 	f.Add("the command ended with 1: a | é-1.2\n0x", "claims/a-1")
 	f.Fuzz(func(t *testing.T, reason, key string) {
-		var got template
-		if got.fill(reason, key); utf8.ValidString(reason) && utf8.ValidString(key) && !utf8.ValidString(got.String()) || strings.Contains(got.String(), "\n") {
+		var got Template
+		if got.Fill(reason, key); utf8.ValidString(reason) && utf8.ValidString(key) && !utf8.ValidString(got.String()) || strings.Contains(got.String(), "\n") {
 			t.Errorf("%q", got.String())
 		}
 	})
-}
-
-func TestAPreviewEndsBetweenLetters(t *testing.T) {
-	long := `"` + strings.Repeat(`\u00e9`, 500) + `"`
-	for value, want := range map[string]Preview{
-		`"caf\u00e9 \ud83d\ude00 \\u00e9 \u0007"`: {Text: `"café 😀 \\u00e9 \u0007"`, Bytes: 39},
-		long: {Text: `"` + strings.Repeat("é", 119), Bytes: 3002, Truncated: true},
-	} {
-		if got := ValuePreview([]byte(value)); got != want {
-			t.Errorf("got %+v, want %+v", got, want)
-		}
-	}
-	if got := endOf(strings.Repeat("é", 200) + "!"); got.Text != strings.Repeat("é", 119)+"!" || !got.Truncated {
-		t.Errorf("got %+v", got)
-	}
-}
-
-func TestARateKeepsEachGrantBackUntilItsPlaceIsFree(t *testing.T) {
-	rule := &boardpb.QueueRule{Rate: &boardpb.Rate{Count: 4, PerMs: 1000}, Grants: []*boardpb.Grants{{TMs: 100, Count: 2}, {TMs: 400, Count: 1}}}
-	for i, want := range []float64{0, 600, 600, 900, 1000, 1600, 1600, 1900, 2000} {
-		if got := timeOfGrant(rule, uint64(i+1), 500); got != want {
-			t.Errorf("grant %d comes in %v ms, want %v", i+1, got, want)
-		}
-	}
-}
-
-func TestABudgetWithAWindowStartsAsManyJobsInEachAsItPaysFor(t *testing.T) {
-	spent := &boardpb.Spending{Budget: &boardpb.QueueBudget{Limit: new(10.0), PerMs: 1000}, Spent: []*boardpb.Spent{{TMs: 100, Units: 10}}, EndedCost: 10, Ended: 2}
-	rule := state.RuleState{QueueRule: &boardpb.QueueRule{Budgets: []*boardpb.Spending{spent}}}
-	for i, want := range []float64{600, 600, 1600, 1600, 2600} {
-		if got, _ := timeOfStart(rule, uint64(i+1), 500); got != want {
-			t.Errorf("grant %d comes in %v ms, want %v", i+1, got, want)
-		}
-	}
 }

@@ -1,4 +1,4 @@
-package insight
+package reasons
 
 import (
 	"slices"
@@ -9,34 +9,27 @@ import (
 // item's key are masked, so that "timeout after 31 s" and "timeout after 32 s" fall into one group. Exit codes and HTTP
 // statuses stay, because they tell failures apart.
 
-// A template is the line of a reason that says what went wrong, with a marker for each part that varies between items.
-type template []byte
+// A Template is the line of a reason that says what went wrong, with a marker for each part that varies between items.
+type Template []byte
 
-// The markers are control characters, which fill removes from the reason itself.
+// The markers are control characters, which Fill removes from the reason itself.
 const (
 	numberMarker = iota + 1
 	idMarker
 	keyMarker
 )
 
-// commandLead begins the reasons of raftboard work. The end of the command's standard error follows it.
-const commandLead = "the command ended with "
-
-// fill replaces the template by that of an item's reason.
-func (t *template) fill(reason, key string) {
+// Fill replaces the template by that of an item's reason.
+func (t *Template) Fill(reason, key string) {
 	*t = (*t)[:0]
-	// In a reason from raftboard work, " | " separates the lines of the standard error.
-	if lead, rest, found := strings.Cut(reason, ": "); found && strings.HasPrefix(lead, commandLead) {
-		t.addLine(lead, key)
-		*t = append(*t, ": "...)
-		reason = strings.ReplaceAll(rest, " | ", "\n")
-	}
-	t.addLine(messageLine(reason), key)
+	lead, line := split(reason)
+	t.addLine(lead, key)
+	t.addLine(line, key)
 }
 
-// id hashes the template. All markers hash alike, because a random id may consist of digits alone, and is then masked as a
+// ID hashes the template. All markers hash alike, because a random id may consist of digits alone, and is then masked as a
 // number.
-func (t template) id() uint64 {
+func (t Template) ID() uint64 {
 	const offset, prime = 14695981039346656037, 1099511628211 // FNV-1a
 	sum := uint64(offset)
 	for _, c := range t {
@@ -45,41 +38,12 @@ func (t template) id() uint64 {
 	return sum
 }
 
-func (t template) String() string {
+func (t Template) String() string {
 	return strings.NewReplacer(string(rune(numberMarker)), "<n>", string(rune(idMarker)), "<id>", string(rune(keyMarker)), "<key>").Replace(string(t))
 }
 
-// messageLine picks the last line that names an error, as the message of a traceback does in most languages.
-// Without one it picks the last line that is not indented, or else the last line.
-func messageLine(reason string) string {
-	var last, unindented, named string
-	for line := range strings.Lines(reason) {
-		text := strings.TrimSpace(line)
-		if strings.Trim(text, "{}[](),;") == "" {
-			continue
-		}
-		last = text
-		if line[0] != ' ' && line[0] != '\t' {
-			unindented = text
-		}
-		if first, _, _ := strings.Cut(text, " "); first == "panic:" || namesError(strings.TrimSuffix(first, ":")) {
-			named = text
-		}
-	}
-	for _, line := range []string{named, unindented} {
-		if line != "" {
-			return line
-		}
-	}
-	return last
-}
-
-func namesError(word string) bool {
-	return strings.HasSuffix(word, "Error") || strings.HasSuffix(word, "Exception")
-}
-
 // addLine appends a line with its varying parts masked. Both the item's key and the last segment of that key count as the key.
-func (t *template) addLine(line, key string) {
+func (t *Template) addLine(line, key string) {
 	name := key[strings.LastIndexByte(key, '/')+1:]
 	before := "" // the previous word
 	for line != "" {
@@ -140,7 +104,7 @@ func joinsWord(text string, i int) bool {
 }
 
 // addWord adds a word or its marker. before is the previous word, and after is the rest of the line.
-func (t *template) addWord(word, before, after string) {
+func (t *Template) addWord(word, before, after string) {
 	switch {
 	case namesError(word), isStatus(word, before, after):
 		*t = append(*t, word...)

@@ -1,0 +1,87 @@
+package reasons
+
+import (
+	"strings"
+
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// The reason that raftboard work gives is one line: a lead such as "the command ended with 1: ", and then the last lines of the
+// command's standard error and standard output, with these marks between them.
+const (
+	BetweenLines   = " | "
+	BetweenStreams = " | stdout: "
+)
+
+// Line returns the one line that stands for a reason: the error, without the stack and whatever was printed around it.
+// It keeps a lead that says how the command ended.
+func Line(reason string) string {
+	reason, aboutInput := leaseinfo.CutReplacedInput(reason)
+	lead, line := split(reason)
+	return lead + line + aboutInput
+}
+
+// NamedError returns the line of a command's output that calls itself an error, an exception or a panic, or "" if none does.
+// The lines of the output are joined by BetweenLines.
+func NamedError(output string) string {
+	if line, weight := weightiest(strings.Split(output, BetweenLines)); weight == namedError {
+		return line
+	}
+	return ""
+}
+
+// split returns the lead of a reason, which may be empty, and the line of the rest that says what went wrong.
+func split(reason string) (lead, line string) {
+	lead, output := cutLead(reason)
+	between := BetweenLines
+	if lead == "" || strings.Contains(output, "\n") {
+		between = "\n"
+	}
+	if !strings.Contains(output, between) {
+		return lead, strings.TrimSpace(output)
+	}
+	stderr, stdout := output, ""
+	if between == BetweenLines {
+		stderr, stdout, _ = strings.Cut(output, BetweenStreams)
+	}
+	line, weight := weightiest(strings.Split(stderr, between))
+	// Programs report errors on standard error, so a line of standard output needs more weight than that stream has.
+	if printed, itsWeight := weightiest(strings.Split(stdout, between)); itsWeight > weight {
+		return lead, printed
+	}
+	return lead, line
+}
+
+// cutLead cuts off the words of raftboard work, and any that the board has put in front of those.
+func cutLead(reason string) (lead, output string) {
+	first, _, _ := strings.Cut(reason, "\n")
+	for _, words := range [...]string{"the command ended ", "time limit of "} {
+		if _, rest, found := strings.Cut(first, words); found {
+			if _, rest, found = strings.Cut(rest, ": "); found {
+				end := len(first) - len(rest)
+				return reason[:end], reason[end:]
+			}
+		}
+	}
+	return "", reason
+}
+
+// weightiest returns the line that most likely says what went wrong. Of several with the same weight it takes the last, because
+// a program may have survived the earlier ones, and because Java and Node.js print the root cause last.
+func weightiest(lines []string) (best string, most weight) {
+	var scale scale
+	for i, line := range lines {
+		next := ""
+		if i+1 < len(lines) {
+			next = strings.TrimSpace(lines[i+1])
+		}
+		text, weight := scale.weigh(line, next)
+		if weight >= complaint && strings.HasSuffix(text, ":") && !isFrame(next) { // the message follows, as after Rust's "panicked at"
+			text = strings.TrimSpace(text + " " + next)
+		}
+		if text != "" && weight >= most {
+			best, most = text, weight
+		}
+	}
+	return best, most
+}
