@@ -37,7 +37,7 @@ func isTried(l *boardpb.Lease) bool {
 
 // mayNeedPerson is true for an open question, and for an assigned item that was retried, because a job may have asked with that.
 func mayNeedPerson(l *boardpb.Lease) bool {
-	isAssignedAgain := l.GetAssignee() != "" && l.Retried != nil
+	isAssignedAgain := l.GetAssignee() != "" && l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED
 	return (l.GetQuestion() || isAssignedAgain) && isReady(l)
 }
 

@@ -51,7 +51,8 @@ func nextQuestion(b *state.Board, after string) (next *boardpb.Awaited) {
 		job := jobOf(b, key)
 		isWorkersItem := !l.Question && job == nil
 		// Whoever cancels a job withdraws its questions with it, until somebody retries either.
-		isWithdrawn := job.GetCancelled() && l.Retried == nil && l.Dependents == 0
+		wasRetried := l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED
+		isWithdrawn := job.GetCancelled() && !wasRetried && l.Dependents == 0
 		if !isWorkersItem && !isWithdrawn {
 			next = &boardpb.Awaited{Key: job.GetKey(), Item: strings.Clone(key), Assignee: strings.Clone(cmp.Or(l.FirstAssignee, l.Assignee))}
 		}
