@@ -14,6 +14,7 @@ import { api, binary, createToken, eventually, kill, nodes, openTab, operator, o
 import { nowTests } from "./now.ts";
 import { outdatedTests } from "./outdated.ts";
 import { parentTests } from "./parents.ts";
+import { recordTests } from "./records.ts";
 import { ruleTests } from "./rules.ts";
 import { steeringTests } from "./steering.ts";
 import { teamTests } from "./team.ts";
@@ -154,6 +155,7 @@ parentTests();
 treeTests();
 approvalTests();
 outdatedTests();
+recordTests();
 blackboardTests();
 steeringTests();
 ruleTests();

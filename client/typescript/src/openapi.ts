@@ -85,6 +85,7 @@ export type Attempt = {
   progress_wall_ms?: number;
   quiet_ms?: number;
   reason?: string;
+  reason_line?: string;
   rejected?: boolean;
   shares_key?: string;
   stdout_is_result?: boolean;
@@ -133,6 +134,7 @@ export type AwaitedItem = {
   posted?: string;
   question?: boolean;
   reason?: string;
+  reason_line?: string;
   result?: unknown;
   result_ref?: string;
   unreadable?: string;
@@ -257,6 +259,7 @@ export type Claim = {
   priority?: number;
   question?: boolean;
   reason?: string;
+  reason_line?: string;
   result_ref?: string;
   retried?: Retried;
   retries?: Retries;
@@ -810,6 +813,7 @@ export type Lease = {
   priority?: number;
   question?: boolean;
   reason?: string;
+  reason_line?: string;
   result_ref?: string;
   retried?: Retried;
   retries?: Retries;
@@ -1157,6 +1161,7 @@ export type Previous = {
   partial_omitted?: number;
   partial_refs?: string[];
   reason?: string;
+  reason_line?: string;
 };
 
 export type Problem = {
@@ -1278,6 +1283,7 @@ export type ProcessRow = {
   failing_slots?: number[];
   last_error?: string;
   last_error_key?: string;
+  last_error_line?: string;
   probe_in_ms?: number;
   rests_ms?: number;
   retry_for_ms?: number;
@@ -1438,6 +1444,7 @@ export type RetryWait = {
   message: string;
   hint: string;
   failure?: string;
+  last_error_line?: string;
   need_second_slot?: number;
   next_in_ms?: number;
   pausing?: number;
@@ -1766,6 +1773,7 @@ export type UnfinishedItem = {
   landing?: Landing;
   moot?: boolean;
   reason?: string;
+  reason_line?: string;
   repeated_step?: string;
   result_mark?: MarkedRef;
   result_warnings?: string[];

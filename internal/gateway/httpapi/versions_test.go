@@ -11,6 +11,7 @@ func TestEachVersionOfAFileCanBeReadAlsoAfterItsDeletion(t *testing.T) {
 		c.call(404, "GET /history/file:f-1", "")
 		c.call(200, "POST /memory", `{"command":"create","path":"/shared_memory/a.md","file_text":"one"}`, "Raftboard-As: ann", "Raftboard-Agent: ann")
 		c.call(200, "POST /memory", `{"command":"str_replace","path":"/shared_memory/a.md","old_str":"one","new_str":"two"}`, "Raftboard-As: bob", "Raftboard-Agent: bob")
+		c.call(200, "GET /files/f-1", "", "Raftboard-As: bob", "Raftboard-Agent: bob")
 		c.call(200, "POST /memory", `{"command":"rename","old_path":"/shared_memory/a.md","new_path":"/shared_memory/b.md"}`, "Raftboard-As: bob", "Raftboard-Agent: bob")
 		c.call(200, "GET /files/f-1", "", "Raftboard-As: bob", "Raftboard-Agent: bob")
 		c.call(200, "POST /memory", `{"command":"delete","path":"/shared_memory/b.md"}`, "Raftboard-As: bob", "Raftboard-Agent: bob")

@@ -3,7 +3,7 @@ import { itemActions } from "./actions/buttons.js";
 import { lastWords, silence } from "./attempts.js";
 import { duration, exactDuration, moment, period, plural, visible } from "./format.js";
 import { landingNote, waitsToLand } from "./landing.js";
-import { lastLine, previewOf } from "./previews.js";
+import { previewOf, reasonLine } from "./previews.js";
 import { retriesText } from "./retries.js";
 import { href } from "./route.js";
 import { ifLive } from "./stale.js";
@@ -50,11 +50,11 @@ export const leaseLeft = ({ claim, stalled }) =>
  */
 export function reasonOf(claim) {
   if (claim?.status === "cancelled") return visible(claim.reason);
-  if (claim?.lacks_input) return lastLine(claim.reason); // the board has parked it, so its earlier attempts do not say why
+  if (claim?.lacks_input) return reasonLine(claim); // the board has parked it, so its earlier attempts do not say why
   // An attempt that ended because its job waits for something has no error to show.
-  if (suspendedAt(claim?.previous?.[0])) return claim?.status === "parked" ? lastLine(claim.reason) : "";
+  if (suspendedAt(claim?.previous?.[0])) return claim?.status === "parked" ? reasonLine(claim) : "";
   const prefersAttemptReason = claim?.status === "parked" || (claim?.ended_by === "released" && claim.status !== "held");
-  return lastLine((prefersAttemptReason && claim.previous?.[0].reason) || claim?.reason);
+  return (prefersAttemptReason && reasonLine(claim.previous?.[0])) || reasonLine(claim);
 }
 
 /** @type {Record<string, string>} */
@@ -125,7 +125,7 @@ export function itemDetails(match) {
     status === "cancelled" && moment(ended_at),
     status !== "done" && assignee && html`Assigned to <bdi>${assignee}</bdi>`,
     status === "delayed" && retriesText(match.claim),
-    failure && html`Failed before: <bdi>${lastLine(failure.reason) || failure.ended_by.replace("_", " ")}</bdi>`,
+    failure && html`Failed before: <bdi>${reasonLine(failure) || failure.ended_by.replace("_", " ")}</bdi>`,
     retried && html`Retried by ${retried.by}${retried.note && html`: <bdi>${visible(retried.note)}</bdi>`}`,
   ];
   return html`<span class="clamp">${state(match)}</span>${jobNotes(match.claim)}${notes.map((note) => note && html`<small class="clamp line">${note}</small>`)}`;

@@ -1,7 +1,7 @@
 // The newest events of a filter. The API reads forwards, so this looks back through windows of revisions.
 import { asProblem } from "./api.js";
 import { visible } from "./format.js";
-import { lastLine } from "./previews.js";
+import { reasonLine } from "./previews.js";
 
 const PAGE = 100;
 const LOOKUPS_AT_ONCE = 10;
@@ -101,7 +101,7 @@ export async function readTail(get, filter, head, previous) {
 const lacksError = (e) => (e.kind === "fail" || e.kind === "park") && e.error === undefined;
 
 /**
- * Adds the error text to failures. Events do not hold it, so it comes from the attempts that each item still keeps.
+ * Adds the line of the error to failures. Events do not hold it, so it comes from the attempts that each item still keeps.
  * @param {Get} get @param {Tail} tail @returns {Promise<Tail>}
  */
 export async function withErrors(get, tail) {
@@ -114,14 +114,14 @@ export async function withErrors(get, tail) {
     for (const { key, claim } of pages.flatMap((page) => page.matches)) attempts.set(key, claim?.previous);
   }
   /** @param {BoardEvent} e */
-  const errorOf = (e) => attempts.get(e.key ?? "")?.find((a) => a.generation === e.generation)?.reason ?? "";
+  const errorOf = (e) => reasonLine(attempts.get(e.key ?? "")?.find((a) => a.generation === e.generation));
   return { ...tail, events: tail.events.map((e) => (lacksError(e) ? { ...e, error: errorOf(e) } : e)) };
 }
 
 /** @param {BoardEvent} e */
 export const eventDetails = (e) =>
   [
-    e.error ? lastLine(e.error) : `${triggers.includes(e.kind) ? "the trigger " : ""}${visible(e.reason)}`,
+    e.error || `${triggers.includes(e.kind) ? "the trigger " : ""}${visible(e.reason)}`,
     e.kind === "edit" && e.to && `for ${e.to}`,
     e.version && `version ${e.version}`,
     e.generation && `generation ${e.generation}`,

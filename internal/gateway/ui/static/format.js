@@ -79,6 +79,9 @@ export const visible = (text = "") => text.replace(INVISIBLE, spelledOut).replac
 /** Like `visible`, but also spells out tabs and line breaks, which would pass for a space or a second path. @param {string} path */
 export const visiblePath = (path) => visible(path).replace(/[\t\n\r\u2028\u2029]/g, spelledOut);
 
+/** The path of a shared file, without the folder that all of them are in. @param {string} path */
+export const sharedPath = (path) => visible(path.replace("/shared_memory/", ""));
+
 /** @param {string} text */
 const escaped = (text) => text.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 

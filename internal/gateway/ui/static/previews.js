@@ -4,16 +4,16 @@ import { bytes, visible } from "./format.js";
 import { html, markBadge } from "./widgets.js";
 
 /**
- * Splits the lines of a command's output, which raftboard work joins with bars. A shortened error begins with "…".
+ * Splits the lines of a command's output, which raftboard work joins with bars.
  * @param {string} error
  */
-export const unfolded = (error) => (/^(the command |…)/.test(error) ? error.replaceAll(" | ", "\n") : error);
+export const unfolded = (error) => (/the command ended |time limit of /.test(error) ? error.replaceAll(" | ", "\n") : error);
 
-/** The line of an error that says most: the last one, apart from the frames of a stack. @param {string} error */
-export function lastLine(error = "") {
-  const lines = unfolded(error.trim()).split("\n");
-  return visible((lines.findLast((line) => !/^(\s|$|at .*:\d)/.test(line)) ?? lines[0]).trim());
-}
+/** The line that the node has picked from a reason. It sends none if that is the whole reason. @param {{reason?: string, reason_line?: string}} [of] */
+export const reasonLine = (of) => visible(of?.reason_line ?? of?.reason);
+
+/** Like `reasonLine`. @param {{last_error?: string, last_error_line?: string}} of */
+export const lastErrorLine = (of) => visible(of.last_error_line ?? of.last_error);
 
 /** Parses a preview, which may end in the middle of a string or an object. @param {Preview} preview @returns {unknown} */
 function parsePreview({ text, truncated }) {
@@ -79,8 +79,7 @@ export async function searchWithPreviews(get, query, previous, keys) {
 }
 
 /**
- * Reduces an error to the part that the failures of one outage share. That is its last line without ids and numbers.
- * An HTTP status stays.
- * @param {string} [reason]
+ * Reduces the line of an error to the part that the failures of one outage share, by leaving out ids and numbers. An HTTP status stays.
+ * @param {string} [line]
  */
-export const gist = (reason) => lastLine(reason).replace(/\b(?![45]\d\d\b(?! ?ms))(?:req_|[\w.-]*\d)[\w.-]*/g, "");
+export const gist = (line = "") => line.replace(/\b(?![45]\d\d\b(?! ?ms))(?:req_|[\w.-]*\d)[\w.-]*/g, "");

@@ -2,7 +2,7 @@
 // It backs off when its jobs keep failing: the board then makes it pause between items.
 import { place } from "./attempts.js";
 import { duration, plural, visible } from "./format.js";
-import { gist, lastLine } from "./previews.js";
+import { gist, lastErrorLine } from "./previews.js";
 import { href } from "./route.js";
 import { ifLive } from "./stale.js";
 import { badge, html, refLink, table } from "./widgets.js";
@@ -47,7 +47,7 @@ function backOffText([{ backing_off, failing_slots, failing_groups, retry_for_ms
 function trouble(group) {
   const [{ rests_ms, draining, last_error, last_error_key }] = group;
   const failures = group.reduce((sum, row) => sum + row.failures, 0);
-  return html`<span class="clamp">${failures > 0 && `${plural(failures, "failure")} in a row${last_error ? ": " : ""}`}<bdi>${lastLine(last_error)}</bdi></span>
+  return html`<span class="clamp">${failures > 0 && `${plural(failures, "failure")} in a row${last_error ? ": " : ""}`}<bdi>${lastErrorLine(group[0])}</bdi></span>
     ${last_error_key && group.length === 1 && html`<small class="clamp">The last was ${refLink(last_error_key)}.</small>`}
     <small class="below">${rests_ms && `A job asked it to rest, and it claims again in ${duration(rests_ms)}. `}
       ${draining && "It finishes its jobs and claims no more. "}${backOffText(group)}</small>`;
@@ -63,7 +63,7 @@ function who(group) {
 }
 
 /** Groups processes by their last error, because an outage hits every worker in the same way. @param {NamedProcess[]} rows */
-export const byReason = (rows) => [...Map.groupBy(rows, (row) => gist(row.last_error)).values()];
+export const byReason = (rows) => [...Map.groupBy(rows, (row) => gist(lastErrorLine(row))).values()];
 
 /** Each group gets one row. @param {NamedProcess[][]} groups */
 export const processTable = (groups) =>

@@ -3,7 +3,7 @@
 // That is called a ride-out.
 import { groupRequeue } from "./actions/buttons.js";
 import { clock, duration, exactDuration, plural } from "./format.js";
-import { lastLine } from "./previews.js";
+import { lastErrorLine } from "./previews.js";
 import { href } from "./route.js";
 import { badge, html, itemsLink, table } from "./widgets.js";
 
@@ -25,8 +25,8 @@ function outlook({ rides_out, items, ends_in_ms, next_in_ms, need_second_slot },
 }
 
 /** @param {RetryWait} wait */
-const retryNow = ({ pausing, pattern, failure, last_error }) =>
-  pausing && groupRequeue({ status: "delayed", pattern, failure }, lastLine(last_error), "now");
+const retryNow = ({ pausing, pattern, failure, ...wait }) =>
+  pausing && groupRequeue({ status: "delayed", pattern, failure }, lastErrorLine(wait), "now");
 
 /** @param {Trouble} trouble @param {string} [scope] */
 export const retryTable = ({ waits, unlisted, time }, scope) => [
@@ -40,7 +40,7 @@ export const retryTable = ({ waits, unlisted, time }, scope) => [
     ],
     [
       "Details",
-      (w) => html`<span class="clamp"><bdi>${lastLine(w.last_error)}</bdi></span><small class="below">${outlook(w, time)}</small>`,
+      (w) => html`<span class="clamp"><bdi>${lastErrorLine(w)}</bdi></span><small class="below">${outlook(w, time)}</small>`,
       "text",
     ],
     ["Action", retryNow, "action"],

@@ -19,12 +19,21 @@ export function hrefWith(changes) {
   return href(screen, { ...params, after: "", before: "", ...changes });
 }
 
-/** Links to what a reference such as facts/a@3 or phase:draft names, if it has a screen. @param {string} ref */
+/**
+ * Links to what a reference such as facts/a@3 or phase:draft names, if it has a screen. With a version or a generation, the link
+ * opens exactly that one.
+ * @param {string} ref
+ */
 export function hrefOfRef(ref) {
-  const [, kind = "kv", name] = /^(?:(\w+):)?([^@#]*)/.exec(ref) ?? [];
-  if (kind === "phase") return href("phases", { phase: name });
+  const [, kind = "kv", name, number] = /^(?:(\w+):)?([^@#]*)(?:[@#](\d+))?/.exec(ref) ?? [];
+  if (kind === "phase") return href("phases", { phase: name, version: number });
   if (kind === "lock") return href("locks", { path: new URLSearchParams(`path=${name}`).get("path") ?? "" }); // name is an escaped path
   if (kind === "msg") return href("board", { ref });
-  if (kind === "file") return href("files", { file: name });
-  return kind === "kv" || kind === "lease" ? href("item", { key: name }) : undefined;
+  if (kind === "file") return href("files", { file: name, version: number });
+  if (kind === "lease") return href("item", { key: name, generation: number });
+  if (kind !== "kv") return undefined;
+  return number ? href("board", { ref: `${name}@${number}` }) : href("item", { key: name });
 }
+
+/** Links to a message in its thread. @param {number} message */
+export const hrefOfMessage = (message) => href("transcript", { message });

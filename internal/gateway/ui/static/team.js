@@ -1,7 +1,7 @@
 // What the screens about agents share: messages, paths, and what an agent is doing.
 import { number, plural, visible, visiblePath } from "./format.js";
 import { useLive } from "./live.js";
-import { href } from "./route.js";
+import { href, hrefOfMessage } from "./route.js";
 import { age, flagBadges, html, itemsLink, valueBlock, warnings } from "./widgets.js";
 
 /** The node counts the messages that follow a page only up to this number. */
@@ -72,6 +72,6 @@ export const letterParts = (letter, badges, text = letter.text) => html`
     <b>${visible(letter.from)}</b><small>#${letter.message} · ${age(letter.at)}</small>
     ${letter.from_item && html`<small>while on ${itemsLink(letter.from_item)}</small>`}
     ${badges}${flagBadges({ person: letter.person, superseded: letter.superseded_by, archived: letter.archived_by })}
-    ${letter.reply_to && html`<a href=${href("transcript", { desk: letter.desk, thread: letter.reply_to })}>in reply to #${letter.reply_to}</a>`}
+    ${letter.reply_to && html`<a href=${hrefOfMessage(letter.reply_to)}>in reply to #${letter.reply_to}</a>`}
   </header>
   ${warnings(letter)}${valueBlock(text)}`;

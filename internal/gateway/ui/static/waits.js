@@ -2,7 +2,7 @@
 // On request they also list the children that its job has posted since it last started afresh. tree.js shows all descendants.
 import { duration, moment, number, visible } from "./format.js";
 import { hasWorkQueue, useLive, useSession } from "./live.js";
-import { lastLine } from "./previews.js";
+import { reasonLine } from "./previews.js";
 import { hrefWith } from "./route.js";
 import { h } from "./third_party/preact.js";
 import { badge, card, html, itemsLink, pager, show, table, tabs } from "./widgets.js";
@@ -73,11 +73,11 @@ const WAIT_COLUMNS = [
 ];
 
 /** @param {AwaitedRow} row */
-function itemDetails({ status, by, reason, unreadable, for: assignee }) {
+function itemDetails({ status, by, reason, reason_line, unreadable, for: assignee }) {
   if (status === "expected") return "Not posted yet";
   if (status === "done") return visible(unreadable) || (by && `Completed by ${by}`);
   return [
-    reason && html`<span class="clamp"><bdi>${lastLine(reason)}</bdi></span>`,
+    reason && html`<span class="clamp"><bdi>${reasonLine({ reason, reason_line })}</bdi></span>`,
     assignee && html`<small class="below">Assigned to <bdi>${assignee}</bdi></small>`,
   ];
 }

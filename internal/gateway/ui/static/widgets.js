@@ -1,4 +1,6 @@
 // The parts that screens are made of.
+import { advice } from "./advice.js";
+import { element } from "./direction.js";
 import { duration, shortRef, valueText, visible } from "./format.js";
 import { refreshAll, useSession } from "./live.js";
 import { currentRoute, href, hrefOfRef, hrefWith } from "./route.js";
@@ -7,7 +9,7 @@ import { useState } from "./third_party/hooks.js";
 import htm from "./third_party/htm.js";
 import { h } from "./third_party/preact.js";
 
-export const html = htm.bind(h);
+export const html = htm.bind(element);
 
 export const focusHeading = () => document.querySelector("h1")?.focus();
 
@@ -30,8 +32,9 @@ export const badge = (word) => html`<span class="badge ${toneOf(word)}">${word.r
 /** A badge for each word whose value is set. @param {Record<string, unknown>} flags */
 export const flagBadges = (flags) => Object.entries(flags).map(([word, isSet]) => isSet && badge(word));
 
-/** @param {string} [ref] */
-export const refLink = (ref) => ref && html`<a class="key" href=${hrefOfRef(ref)}>${visible(ref)}</a>`;
+/** @param {string} [ref] @param {number | false} [version] The version to open, if `ref` has none. */
+export const refLink = (ref, version) =>
+  ref && html`<a class="key" href=${hrefOfRef(version ? `${ref}@${version}` : ref)}>${visible(ref)}</a>`;
 
 /** Links to the item of a key, or to the items of a pattern. @param {string} name */
 export const hrefOfItems = (name) => (name.includes("*") ? href("items", { pattern: name }) : href("item", { key: name }));
@@ -82,7 +85,7 @@ export function table(rows, keyOf, columns, ifNone) {
 
 /** @param {import("./api.js").Problem} error */
 export const problem = (error) =>
-  html`<p class="notice bad" role="alert"><b>${visible(error.message)}</b><span>${visible(error.body.hint)}</span></p>`;
+  html`<p class="notice bad" role="alert"><b>${visible(error.message)}</b><span>${advice(error.body)}</span></p>`;
 
 /** Shows nothing during an outage, because the page's banner already reports that. @param {{error: import("./api.js").Problem}} props */
 const LoadError = ({ error }) => !useSession().offline && problem(error);

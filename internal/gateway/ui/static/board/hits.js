@@ -1,5 +1,6 @@
 // The answer to a ranked search. A search reads the whole board, so it is repeated only when the user asks.
 import { mistake } from "../actions/fields.js";
+import { inDirectionOf } from "../direction.js";
 import { number, plural, visible, visiblePath } from "../format.js";
 import { refreshAll, useLive, useSession } from "../live.js";
 import { hrefWith } from "../route.js";
@@ -35,15 +36,16 @@ function highlighted(snippet, query) {
     .filter((word) => WORD.test(word));
   /** @param {string} part */
   const asked = (part) => words.some((word) => (word.length > 3 ? part.startsWith(word) : part === word));
-  return visible(snippet)
+  const parts = visible(snippet)
     .split(WORD)
     .map((part) => (asked(part.toLowerCase()) ? html`<mark>${part}</mark>` : part));
+  return inDirectionOf(snippet, parts);
 }
 
 /** @param {Hit} hit @param {string} query */
 function snippetOf({ kind, key, ref, summary, snippet }, query) {
-  const text = html`${summary && html`<b class="clamp"><bdi>${highlighted(summary, query)}</bdi></b>`}
-    <p><bdi>${highlighted(snippet, query)}</bdi></p>`;
+  const text = html`${summary && html`<b class="clamp">${highlighted(summary, query)}</b>`}
+    <p>${highlighted(snippet, query)}</p>`;
   return kind === "result" ? guardedByKey(key, ref, text, HITS_EVERY_MS) : text;
 }
 

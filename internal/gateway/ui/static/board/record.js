@@ -4,12 +4,13 @@ import { invalidateAction } from "../actions/invalidate.js";
 import { fileList } from "../attachments.js";
 import { number, shortRef, visible } from "../format.js";
 import { useLive, useSession } from "../live.js";
-import { href, hrefOfRef } from "../route.js";
+import { href, hrefOfMessage, hrefOfRef } from "../route.js";
 import { guardedByKey } from "../standing.js";
 import { h } from "../third_party/preact.js";
 import { age, badge, card, empty, html, markBadge, refLink, show, valueBlock, warnings } from "../widgets.js";
 import { anyMatches } from "./keys.js";
 import { hrefHere, recordLink, useFocusOn } from "./parts.js";
+import { hrefInTopic } from "./topics.js";
 
 /** @param {Get} get @param {string} ref @returns {Promise<Opened>} */
 async function readMessage(get, ref) {
@@ -19,17 +20,23 @@ async function readMessage(get, ref) {
   const note =
     (m.superseded_by && `msg:${m.superseded_by} supersedes it.`) ||
     (m.archived_by ? `It is archived, and msg:${m.archived_by} is its digest.` : "");
-  const thread = href("transcript", { desk: m.desk, thread: m.parent ?? m.sequence });
-  return { ...m, ref, author: m.author.id, value: m.content, note, home: ["Open its thread", thread] };
+  return { ...m, ref, author: m.author.id, value: m.content, note, home: ["Open its thread", hrefOfMessage(m.sequence)] };
 }
 
 /** @param {Get} get @param {string} ref @returns {Promise<Opened>} */
 async function readFile(get, ref) {
-  /** @type {[Trace, Answer<"viewFile">]} */
-  const [{ record }, { version, file }] = await Promise.all([get("trace", { ref, limit: 1 }), get(`files/${ref.split(/[:@]/)[1]}`)]);
-  const note = version === record.version ? "" : `The file has changed since. This is the text of version ${version}.`;
-  return { ...record, ref, value: file?.text ?? "", note, home: ["Open it under Files", hrefOfRef(ref)] };
+  /** @type {Trace} */
+  const { record } = await get("trace", { ref, limit: 1 }); // it finds the version, if `ref` has none
+  const exact = `${record.key}@${record.version}`;
+  return { ...(await readVersion(get, exact)), ref: exact, home: ["Open it under Files", hrefOfRef(exact)] };
 }
+
+/** @param {Get} get @param {string} ref @returns {Promise<Entry>} */
+const readVersion = (get, ref) =>
+  get(`keys/${ref}`).catch((error) => {
+    if (error.status !== 404 || !ref.includes("@")) throw error;
+    throw mistake(`the board no longer keeps ${shortRef(ref)}, or never had it`, error.body.hint);
+  });
 
 /**
  * Loads the record that `ref` refers to. `spaces` has the patterns of the append namespaces, whose keys are shown as topics.
@@ -38,12 +45,10 @@ async function readFile(get, ref) {
 async function readRecord(get, ref, spaces) {
   if (ref.startsWith("msg:")) return readMessage(get, ref);
   if (ref.startsWith("file:")) return readFile(get, ref);
-  /** @type {Entry} */
-  const e = await get(`keys/${ref}`);
+  const e = await readVersion(get, ref);
   const exact = `${e.key}@${e.version}`;
   const key = e.for_claim?.key ?? e.key;
-  if (anyMatches(spaces, e.key))
-    return { ...e, ref: exact, item: e.for_claim?.key, home: ["Open its topic", href("board", { topic: e.key, ref: exact })] };
+  if (anyMatches(spaces, e.key)) return { ...e, ref: exact, item: e.for_claim?.key, home: ["Open its topic", await hrefInTopic(get, e)] };
   return { ...e, ref: exact, item: key, home: [`Open ${key}`, href("item", { key })] };
 }
 
@@ -54,8 +59,9 @@ async function readRecord(get, ref, spaces) {
  */
 function citation({ ref, cites_it, distance, gone, author, invalidated }, traced) {
   const flagged = cites_it && (traced.invalidated || traced.rests_on_invalidated);
+  const opensHere = author && !/^(phase|lease):/.test(ref); // these have screens of their own
   const about = [author, gone && "no longer kept", distance > 1 && `${distance} steps`].filter(Boolean);
-  return html`<li key=${ref}>${author ? recordLink(shortRef(ref)) : refLink(shortRef(ref))}<small>${about.join(" · ")}</small>
+  return html`<li key=${ref}>${opensHere ? recordLink(shortRef(ref)) : refLink(shortRef(ref))}<small>${about.join(" · ")}</small>
     ${markBadge({ invalidated }) || (flagged && badge("flagged"))}</li>`;
 }
 

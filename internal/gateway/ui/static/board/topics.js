@@ -12,6 +12,13 @@ import { excerpt, hrefHere, recordLink, useFocusOn } from "./parts.js";
 const TOPICS_SHOWN = 100;
 const FINDINGS_SHOWN = 20;
 
+/** Links to a finding on a page of its topic that lists it. @param {Get} get @param {Entry} e */
+export async function hrefInTopic(get, { key, version }) {
+  const [newest] = (await listKeys(get, [key], 1)).keys;
+  const isOnFirstPage = !newest || newest.version - version < FINDINGS_SHOWN;
+  return href("board", { topic: key, ref: `${key}@${version}`, before: !isOnFirstPage && version + 1 });
+}
+
 /** @param {Entry} e */
 function finding(e) {
   if (e.deleted) return empty(html`${e.author} deleted the findings below ${age(e.time)}.`);

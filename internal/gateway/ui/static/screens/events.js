@@ -26,6 +26,9 @@ function folded(events, least) {
   });
 }
 
+/** The events that make a version. Their links open that version. */
+const WRITES = ["set", "append", "phase_write", "delivered"];
+
 /** @param {BoardEvent & {series?: BoardEvent[]}} e */
 function keyCell(e) {
   if (e.series) {
@@ -33,7 +36,7 @@ function keyCell(e) {
     return html`<a href=${hrefWith({ each: 1, before: e.rev + 1 })}>${plural(e.series.length, "failed attempt")}</a>`;
   }
   const concernsItems = ["queue_set", ...KINDS.triggers].includes(e.kind);
-  return concernsItems ? itemsLink(e.key ?? "") : refLink(e.key);
+  return concernsItems ? itemsLink(e.key ?? "") : refLink(e.key, WRITES.includes(e.kind) && e.version);
 }
 
 export function Events() {

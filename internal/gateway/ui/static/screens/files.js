@@ -1,40 +1,41 @@
-// The screen Files: the text files that agents share.
-import { plural, visible } from "../format.js";
+// The screen Files: the text files that agents share, each with its versions.
+import { plural, sharedPath } from "../format.js";
 import { useChanges, useLive, useSession } from "../live.js";
 import { href } from "../route.js";
 import { h } from "../third_party/preact.js";
-import { card, empty, html, show, valueBlock } from "../widgets.js";
+import { OneVersion, VersionList } from "../versions.js";
+import { card, empty, html, show } from "../widgets.js";
 
-/** @param {SharedFile} file */
-const nameOf = (file) => visible(file.path.replace("/shared_memory/", ""));
-
-/** @param {{file: SharedFile}} props */
-function Content({ file }) {
-  /** @type {Loaded<Answer<"viewFile">>} */
-  const viewed = useLive((get) => get(`files/${file.id}`), [file.id], { on: file.version });
-  return card(
-    nameOf(file),
-    show(viewed, (answer) => html`<article>${valueBlock(answer.file?.text ?? "")}</article>`),
-    html`<small>Version ${file.version} by ${file.author}</small>`,
-  );
+/** A deleted file is not listed, but its versions may still be kept. @param {string} id @param {SharedFile} [file] @param {string} [cited] */
+function content(id, file, cited) {
+  const [name, newest] = [`file:${id}`, file?.version];
+  const version = cited ?? newest;
+  return html`<div>
+    ${card(file ? sharedPath(file.path) : id, [
+      !file && empty("This file does not exist any more."),
+      version && h(OneVersion, { name, version, newest }),
+    ])}
+    ${h(VersionList, { name, newest, keep: { file: id } })}
+  </div>`;
 }
 
 export function Files() {
-  const chosen = useSession().params.file;
+  const { file: chosen, version } = useSession().params;
   /** @type {Loaded<Answer<"listFiles">>} */
   const listing = useLive((get) => get("files"), [], { on: useChanges({ kind: "delivered" }) });
   return show(listing, (answer) => {
     const files = answer.file?.files ?? [];
-    if (!files.length) return card("Shared files", empty("No agent has created a shared file yet."));
-    const file = files.find(({ id }) => !chosen || id === chosen);
+    const id = chosen ?? files[0]?.id;
+    if (!id) return card("Shared files", empty("No agent has created a shared file yet."));
+    const file = files.find((row) => row.id === id);
     return html`<div class="columns files">
       ${card(
         plural(files.length, "file"),
         html`<nav aria-label="Files">
-        ${files.map((row) => html`<a key=${row.id} href=${href("files", { file: row.id })} aria-current=${row === file}>${nameOf(row)}</a>`)}
+        ${files.map((row) => html`<a key=${row.id} href=${href("files", { file: row.id })} aria-current=${row === file}>${sharedPath(row.path)}</a>`)}
       </nav>`,
       )}
-      ${file ? h(Content, { file }) : empty("This file does not exist any more.")}
+      ${content(id, file, version)}
     </div>`;
   });
 }

@@ -6,6 +6,7 @@ import { allPages, useChanges, useLive, useSession } from "../live.js";
 import { href } from "../route.js";
 import { useMemo } from "../third_party/hooks.js";
 import { h } from "../third_party/preact.js";
+import { OneVersion, VersionList } from "../versions.js";
 import { badge, card, empty, facts, html, refLinks, show, toneOf, valueBlock } from "../widgets.js";
 import { whyList } from "./item.js";
 
@@ -71,33 +72,40 @@ function graph(phases, conflicts, chosen) {
 
 /** @param {{phase: Phase}} props */
 function Details({ phase }) {
-  const { id } = phase;
-  /** @type {Loaded<{data?: unknown}>} */
+  const { id, version: newest } = phase;
+  const { version } = useSession().params;
+  const name = `phase:${id}`;
+  /** @type {Loaded<{data?: unknown, isHidden?: boolean}>} */
   const content = useLive(
     (get) =>
       get(`phases/${id}`).catch((error) =>
-        error.status === 409 ? { data: "Your role may read this once the phase is completed." } : Promise.reject(error),
+        error.status === 409 ? { data: "Your role may read this once the phase is completed.", isHidden: true } : Promise.reject(error),
       ),
     [id],
     { on: `${phase.version} ${phase.status}` },
   );
   /** @type {Loaded<Answer<"explainKey">>} */
-  const why = useLive((get) => get(`why/phase:${id}`), [id]);
+  const why = useLive((get) => get(`why/${name}`), [id]);
   return html`<div class="columns">
     ${card(id, [
       facts({
         Status: badge(phase.status),
-        Version: phase.version,
+        "Newest version": newest,
         Owner: phase.owner,
         "Locked by": phase.locked_by,
         Needs: refLinks(phase.dependencies?.map((other) => `phase:${other}`)),
       }),
-      show(content, ({ data }) => html`<article>${valueBlock(data ?? {})}</article>`),
+      show(content, ({ data, isHidden }) =>
+        version && !isHidden ? h(OneVersion, { name, version, newest }) : html`<article>${valueBlock(data ?? {})}</article>`,
+      ),
     ])}
-    ${card(
-      "Why",
-      show(why, ({ rows }) => whyList(rows)),
-    )}
+    <div>
+      ${card(
+        "Why",
+        show(why, ({ rows }) => whyList(rows)),
+      )}
+      ${newest > 0 && content.data && !content.data.isHidden && h(VersionList, { name, newest, keep: { phase: id } })}
+    </div>
   </div>`;
 }
 

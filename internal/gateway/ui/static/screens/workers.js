@@ -1,7 +1,6 @@
 // The screen Workers: what each worker holds, has done and has failed, and the processes behind its name.
-import { duration, number, pace, plural } from "../format.js";
+import { duration, number, pace, plural, visible } from "../format.js";
 import { mainQueue, useLive, useSession } from "../live.js";
-import { lastLine } from "../previews.js";
 import { processesOf, processState, processTable } from "../processes.js";
 import { ifNoQueue } from "../queues.js";
 import { href } from "../route.js";
@@ -21,7 +20,7 @@ const failed = ({ done, failed }) =>
 /** @param {WorkerRow} worker */
 const lastError = ({ last_error: error }) =>
   error &&
-  html`<span class="clamp">${error.gone ? "The item no longer keeps its text." : html`<bdi>${lastLine(error.truncated ? `…${error.text}` : error.text)}</bdi>`}</span><small class="clamp line">${age(error.time)} · ${refLink(error.key)}</small>`;
+  html`<span class="clamp">${error.gone ? "The item no longer keeps its text." : html`<bdi>${visible(error.truncated ? `…${error.text}` : error.text)}</bdi>`}</span><small class="clamp line">${age(error.time)} · ${refLink(error.key)}</small>`;
 
 /**
  * A worker that was seen lately counts as working, because it holds nothing for a moment between two items.
