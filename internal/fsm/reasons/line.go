@@ -13,6 +13,9 @@ const (
 	BetweenStreams = " | stdout: "
 )
 
+// parkedAsFailed stands between "attempt 3" and the worker's reason, in the reason of a parked item.
+const parkedAsFailed = " ended: failed: "
+
 // Line returns the one line that stands for a reason: the error, without the stack and whatever was printed around it.
 // It keeps a lead that says how the command ended.
 func Line(reason string) string {
@@ -36,6 +39,10 @@ func split(reason string) (lead, line string) {
 	between := BetweenLines
 	if lead == "" || strings.Contains(output, "\n") {
 		between = "\n"
+	}
+	// The board has parked the item. Its word "failed" must not give weight to the first line of the worker's reason.
+	if attempt, rest, found := strings.Cut(output, parkedAsFailed); found && lead == "" && strings.HasPrefix(attempt, "attempt ") {
+		lead, output = attempt+parkedAsFailed, rest
 	}
 	if !strings.Contains(output, between) {
 		return lead, strings.TrimSpace(output)

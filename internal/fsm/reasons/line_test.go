@@ -73,7 +73,8 @@ func TestTheErrorOutweighsWhatIsPrintedAroundIt(t *testing.T) {
 
 func TestALineKeepsWhatTheWorkerAndTheBoardHaveAdded(t *testing.T) {
 	for reason, want := range map[string]string{
-		"3 attempts failed: " + lead + "no disk | cleaning up":        "3 attempts failed: " + lead + "no disk",
+		"attempt 3 ended: failed: row 1\nno disk":                     "attempt 3 ended: failed: no disk",
+		"attempt 3 ended: failed: " + lead + "no disk | cleaning up":  "attempt 3 ended: failed: " + lead + "no disk",
 		lead + "no disk | cleaning up (with the earlier input a/b@1)": lead + "no disk (with the earlier input a/b@1)",
 		lead + "no disk | stdout: row 1 | row 2":                      lead + "no disk",
 		lead + "a notice | stdout: Error: no disk | row 2":            lead + "Error: no disk",

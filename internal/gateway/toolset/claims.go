@@ -15,7 +15,6 @@ import (
 	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
-	"raftboard/internal/fsm/reasons"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"
@@ -316,7 +315,7 @@ func describeItem(row *wirepb.LeaseRow, renewed bool) string {
 		line += "\n" + indent(describeAttempt(row.Running))
 	}
 	if l.Reason != "" {
-		line += "\n" + indent(reasons.Line(l.Reason))
+		line += "\n" + indent(reasonForModel(l.Reason))
 	}
 	return line
 }

@@ -306,6 +306,15 @@ func describeOutcomes(items []*wirepb.ItemResult, running map[string]*wirepb.Att
 	return out
 }
 
+// reasonForModel shortens a command's output to the line that stands for its failure, because the attempt's log has the rest.
+// A reason of several lines is an agent's or a program's own, and stays whole, since no other tool shows it.
+func reasonForModel(reason string) string {
+	if strings.Contains(reason, "\n") {
+		return reason
+	}
+	return reasons.Line(reason)
+}
+
 func describeOutcome(item *wirepb.ItemResult, room int) string {
 	line := "- " + item.Key + " " + item.StatusWord()
 	switch {
@@ -317,7 +326,7 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	default:
 		return line + ": " + item.Reason + "; " + outdatedAdvice + "; bb_read shows the old result"
 	}
-	text := reasons.Line(item.Reason) // shown below the line; a result takes its place
+	text := reasonForModel(item.Reason) // shown below the line; a result takes its place
 	switch item.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_DONE:
 		if item.ResultGone && item.ResultRef == "" {
