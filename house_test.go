@@ -100,11 +100,11 @@ func mayImport() map[string][]string {
 		"internal/format/duetime":  {},
 		"internal/schedule":        {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/state":                {"internal/format/duetime", "fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/attachname", "internal/fsm/lineage", "internal/fsm/stall", "internal/fsm/journal", "internal/fsm/values"},
-		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/fsm/attachname", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/retryfor", "internal/fsm/leaseinfo", "internal/fsm/lineage", "internal/fsm/question", "internal/fsm/stall", "internal/format/marktext", "internal/fsm/triggercause", "internal/format/budgettext"},
+		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/fsm/attachname", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/retryfor", "internal/fsm/leaseinfo", "internal/fsm/lineage", "internal/fsm/question", "internal/fsm/reasons", "internal/fsm/stall", "internal/format/marktext", "internal/fsm/triggercause", "internal/format/budgettext"},
 		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
 		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/steer":                {"fsm/pb", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/internal/budget", "internal/fsm/attempts", "internal/fsm/lineage", "internal/format/budgettext"},
-		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/dayhistory"},
+		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/reasons"},
 		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/leaseinfo", "internal/fsm/values"},
@@ -165,6 +165,7 @@ func mayImport() map[string][]string {
 		"internal/format/budgettext":   {"fsm/pb", "internal/format/units"},
 		"internal/format/marktext":     {"fsm/pb", "internal/fsm/lineage"},
 		"internal/fsm/leaseinfo":       {"fsm/pb"},
+		"internal/fsm/reasons":         {"internal/fsm/leaseinfo"},
 		"internal/fsm/question":        {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo", "internal/fsm/lineage"},
 		"internal/fsm/dayhistory":      {"fsm/pb"},
 		"fsm/internal/trigger":         {"fsm/pb", "internal/format/duetime", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
@@ -205,7 +206,7 @@ func ofStateMachine(dir string) bool {
 // sharedWithClients names the rules of the state machine that need no state, so that any package may apply them.
 func sharedWithClients(dir string) bool {
 	return within(dir, "internal/fsm/counts", "internal/fsm/logtail", "internal/fsm/attachname", "internal/fsm/triggerinput", "internal/fsm/leaseinfo",
-		"internal/fsm/values")
+		"internal/fsm/reasons", "internal/fsm/values")
 }
 
 func TestImportsGoOneWay(t *testing.T) {
