@@ -79,13 +79,19 @@ export function Action({ label, subject = "", roles, quiet, dialog }) {
   const session = useSession();
   const allowed = hasRole(session, roles);
   const refusal = allowed ? undefined : `This needs a token with the role ${roles.join(" or ")}.`;
-  const open = async () => {
-    try {
-      session.showDialog(allowed ? await dialog(session) : { title: label, verb: label, body: html`<p>${refusal}</p>` });
-    } catch (error) {
-      session.showDialog({ title: label, verb: label, body: problem(asProblem(error)) });
-    }
-  };
+  const [isOpening, setOpening] = useState(false);
+  async function open() {
+    if (isOpening) return;
+    const clickedOn = location.hash;
+    /** @param {unknown} body */
+    const onlyText = (body) => ({ title: label, verb: label, body });
+    setOpening(true);
+    const load = async () => (allowed ? dialog(session) : onlyText(html`<p>${refusal}</p>`));
+    const content = await load().catch((error) => onlyText(problem(asProblem(error))));
+    setOpening(false);
+    // The plan for a long list takes seconds, and the user may be on another board by then.
+    if (location.hash === clickedOn) session.showDialog(content);
+  }
   return html`<button type="button" class=${quiet ? "quiet" : undefined} aria-label=${`${label} ${subject}`.trim()} title=${refusal}
-    aria-disabled=${!allowed} disabled=${session.offline} onClick=${open}>${label}</button>`;
+    aria-disabled=${!allowed || isOpening} disabled=${session.offline} onClick=${open}>${label}</button>`;
 }

@@ -37,7 +37,7 @@ export function Items() {
     pace,
   );
   const hasQueue = !counts?.without.includes("lease");
-  const offersBulkActions = hasQueue && ![...LANDING_TABS, "lacks_input"].includes(status);
+  const offersBulkActions = hasQueue && ![...LANDING_TABS, "lacks_input", "looping"].includes(status);
   const example = found.data?.matches[0];
   const groupName = failure && `like ${reasonOf(example?.claim)}`;
   return html`
