@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import type { Page } from "playwright-core";
 import { numbered } from "./boards.ts";
 import { api, binary, createToken, eventually, freeAddress, operator } from "./harness.ts";
-import { audit, button, confirm, follow, go, open, PHONE, see, tabTo } from "./user.ts";
+import { audit, button, confirm, follow, go, loseAnswer, open, PHONE, see, tabTo } from "./user.ts";
 
 const CLIPBOARD = { permissions: ["clipboard-read", "clipboard-write"] };
 const TERMINAL = `set -e; raftboard() { "$UI_BINARY" "$@"; }; unset RAFTBOARD_PROFILE; export RAFTBOARD_CONFIG_DIR=$PWD/profiles`;
@@ -144,6 +144,8 @@ export function accessTests() {
     const page = await open(t, `${url}/ui/#/default/access`, "", { ...CLIPBOARD, ignoreHTTPSErrors: true });
     await signIn(page, string);
     await button(page, "Invite a node").click();
+    await loseAnswer(page, () => shell("raftboard invite --node --data-dir first"));
+    await confirm(page, "the answer with its secret was lost");
     await confirm(page, "The join string");
     await button(page, "Copy the command").click();
     await see(page, "Copied");

@@ -392,7 +392,7 @@ const CASES: Case[] = [
 async function changesOfUser({ call }: Board) {
   const { events } = await call("events?limit=1000");
   return (events as { kind: string; key?: string; author: string }[])
-    .filter(({ kind, author }) => author === "alice" && !/^loop_|^refused$/.test(kind))
+    .filter(({ kind, author }) => author === "alice" && !/^(loop_|refused|conflict)/.test(kind))
     .map(({ kind, key = "" }) => (key.includes("/") ? `${kind} ${key.split("/").at(-1)?.replace(/^\d.*/, "N")}` : kind))
     .sort();
 }

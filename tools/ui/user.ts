@@ -62,11 +62,9 @@ export async function loseAnswer(page: Page, meanwhile?: () => Promise<unknown>)
   let isLost = false;
   page.on("close", () => assert.ok(isLost, "the page has sent no write"));
   await page.route("**/v1/**", async (route) => {
-    const request = route.request();
-    if (isLost || !isWrite(request)) return route.fallback();
+    if (isLost || !isWrite(route.request())) return route.fallback();
     isLost = true;
-    const init = { method: request.method(), headers: request.headers(), body: request.postData() };
-    await eventually(async () => assert.notEqual((await fetch(request.url(), init)).status, 503));
+    await eventually(async () => assert.notEqual((await route.fetch()).status(), 503));
     await meanwhile?.();
     await route.abort("connectionreset");
   });
