@@ -113,22 +113,22 @@ export function recordTests() {
   });
 
   test("records: the reason of a failure is its error", async (t) => {
-    const { post, finish } = await newBoard("reasons");
+    const { post, finish } = await newBoard("error-lines");
     await post(["a", "b"]);
     const outputs = { a: "TypeError: no score | at ask (a.js:1:2) | Node.js v26.1.0", b: "the disk is full | cleaning up" };
     for (const [item, output] of Object.entries(outputs)) {
       await finish(item, `worker-${item}`, "fail", { reason: `the command ended with 1: ${output}`, park: true });
     }
-    const page = await open(t, "reasons/now");
+    const page = await open(t, "error-lines/now");
     for (const screen of ["now", "items", "events", "workers", "failures"]) {
-      await go(page, `reasons/${screen}`);
+      await go(page, `error-lines/${screen}`);
       await eventually(async () => {
         const text = await page.innerText("main");
         assert.ok(text.includes("TypeError: no score") && text.includes("the disk is full"), screen);
         assert.doesNotMatch(text, /Node\.js v|cleaning up/);
       });
     }
-    await go(page, "reasons/item?key=claims/b");
+    await go(page, "error-lines/item?key=claims/b");
     await see(page.locator("pre"), "cleaning up");
   });
 

@@ -179,7 +179,7 @@ export function steeringTests() {
     await board.finish("job-4", "writer", "complete", { result: { grade: "excellent" } });
     const page = await open(t, "reasons/now");
     await see(page, /^After 1 attempt: KeyError: 'score'$/);
-    await see(page, /^After 1 attempt: OSError: no space left$/);
+    await see(page, /^After 1 attempt: the command ended with 1: OSError: no space left$/);
     // The peak must count the work that was done before the page opened.
     const peakAboveZero = /peak ([1-9]|0\.)/;
     await see(page.locator(".tile", { hasText: "Throughput" }), peakAboveZero);
