@@ -33,12 +33,12 @@ async function cpuShares(watchMs: number) {
 }
 
 /** Measures from asking for the page until no part of the screen is still loading. */
-async function load(page: Page, board: LargeBoard, screen: string) {
+async function load(page: Page, board: LargeBoard, screen: string, baselineShare: number) {
   const cpuBefore = board.cpuMs();
   await page.goto(`${board.url}/ui/#/default/${screen}`, { waitUntil: "commit" });
   const loadedAt = () => document.querySelector("main:has(.card):not(:has([aria-busy]))") && performance.now();
   const ms = Number(await (await page.waitForFunction(loadedAt, null, { timeout: 120_000 })).jsonValue());
-  const cpuMs = board.cpuMs() - cpuBefore;
+  const cpuMs = Math.max(0, board.cpuMs() - cpuBefore - (ms * baselineShare) / 100);
   const alerts = await page.getByRole("alert").allInnerTexts();
   if (alerts.length) throw new Error(`${screen} shows an error on the board "${board.name}": ${alerts}`);
   return { ms, cpuMs };
@@ -56,7 +56,7 @@ printRow(["no tab", ...baseline.map((share) => `${share.toFixed(1)} %`)]);
 for (const screen of screens) {
   await Promise.all(tabs.map((tab) => tab.goto("about:blank")));
   const loads = [];
-  for (const [i, board] of boards.entries()) loads.push(await load(tabs[i], board, screen));
+  for (const [i, board] of boards.entries()) loads.push(await load(tabs[i], board, screen, baseline[i]));
   const shares = await cpuShares(watchTime(Math.max(...loads.map(({ cpuMs }) => cpuMs))));
   const cells = loads.map(({ ms, cpuMs }, i) => {
     const tabShare = Math.max(0, shares[i] - baseline[i]);
