@@ -2,7 +2,7 @@
 // two segments, such as claims/monday/**, or those of a flat queue, such as claims/*.
 import { sumsList } from "../attempts.js";
 import { moment, number, plural } from "../format.js";
-import { unfinishedCount, mainQueue, useLive, useSession } from "../live.js";
+import { mainQueue, unfinishedCount, useLive, useSession } from "../live.js";
 import { counted, ifNoQueue, timeLeft } from "../queues.js";
 import { href, hrefWith } from "../route.js";
 import { LIMITED, REMOVED, treeProgress, treeStatus, treeSums } from "../tree.js";
