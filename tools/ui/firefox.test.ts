@@ -19,9 +19,10 @@ test("every screen opens in Firefox, and a dialog writes", async (t) => {
 
   async function check(name: string) {
     await evaluate(() => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve))));
-    await eventually(async () => assert.equal((await texts("main:has(.card, [role=alert]):not(:has([aria-busy]))")).length, 1, name));
+    const hasLoaded = async () => (await texts("main:has(.card, [role=alert]):not(:has([aria-busy]))")).length > 0;
+    await eventually(async () => assert.ok(faults.length > 0 || (await hasLoaded()), `${name} does not load`));
     await screenshot(name.replace(/\W+/g, "-"));
-    assert.deepEqual([...faults, ...(await texts("[role=alert]"))], [], name);
+    assert.deepEqual([...faults, ...(await texts("[role=alert]"))], [], `${name}: ${faults}`);
     assert.ok(await evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} scrolls sideways`);
   }
 
