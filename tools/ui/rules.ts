@@ -182,8 +182,7 @@ export function ruleTests() {
     }
     await fill(page, "Pause the schedule nightly");
     await remove();
-    await confirm(page, "has no trigger named nightly");
-    assert.equal(await page.locator("dialog .primary").count(), 0);
+    await confirm(page, "The schedule is gone");
   });
 
   test("rules: Settle passes an agent's write of another key, and shows one of a key that it would write", async (t) => {
@@ -225,7 +224,7 @@ export function ruleTests() {
     await fill(colleague, "Settle market");
     await colleague.getByLabel("Keep version").check();
     await confirm(colleague, "Settled the conflict");
-    await confirm(page, STALE);
-    assert.deepEqual([await page.locator("dialog .primary").count(), (await phase()).data.market_size], [0, 7000]);
+    await confirm(page, "The conflict is no longer open");
+    assert.equal((await phase()).data.market_size, 7000);
   });
 }

@@ -9,6 +9,7 @@ import { age, badge, html, refLink, table, valueBlock } from "./widgets.js";
 
 /** How often one confirmation is sent, while agents keep writing other keys of the phase. */
 const MOST_TRIES = 5;
+const SETTLED = { title: "The conflict is no longer open", verb: "Settle", body: null };
 
 /** @param {Phase} phase @param {string[]} keys */
 const valuesOf = (phase, keys) => Object.fromEntries(keys.map((key) => [key, phase.data?.[key]]));
@@ -33,13 +34,12 @@ async function decision(conflict, session, keys = conflict.overlap) {
   /** @type {() => Promise<Phase>} */
   const read = () => reader(session.board)(`phases/${conflict.phase}`);
   const phase = await read();
-  const title = `Settle the conflict in ${phase.id}`;
   const deleted = conflict.overlap.filter((key) => !Object.hasOwn(conflict.local ?? {}, key));
   let keysAtStake = keys;
   /** @param {Phase} newer */
   const isAsShown = (newer) => JSON.stringify(valuesOf(newer, keysAtStake)) === JSON.stringify(valuesOf(phase, keysAtStake));
   return {
-    title,
+    title: `Settle the conflict in ${phase.id}`,
     verb: "Settle",
     body: html`
       <label class="choice"><input type="radio" name="choice" value="keep" required />Keep version ${phase.version}</label>
@@ -50,7 +50,7 @@ async function decision(conflict, session, keys = conflict.overlap) {
     again: async () => {
       /** @type {Conflict[]} */
       const open = await allPages(reader(session.board), "phase-conflicts", "conflicts");
-      return open.some(({ id }) => id === conflict.id) ? decision(conflict, session, keysAtStake) : { title, verb: "Settle", body: null };
+      return open.some(({ id }) => id === conflict.id) ? decision(conflict, session, keysAtStake) : SETTLED;
     },
     run: async (form, write) => {
       const data = dataIn(form);

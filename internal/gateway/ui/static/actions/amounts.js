@@ -79,7 +79,8 @@ function AmountsField({ label, name, placeholder, shown, below }) {
   const [edit, setEdit] = useState({ text: shown, from: shown });
   const text = edit.from === shown ? edit.text : withEdits(edit.text, edit.from, shown);
   const onInput = (/** @type {{currentTarget: HTMLInputElement}} */ event) => setEdit({ text: event.currentTarget.value, from: shown });
-  return html`<label>${label}<input name=${name} placeholder=${placeholder} value=${text} onInput=${onInput} autocapitalize="off" autocomplete="off" /></label>
+  // The text is the field's default too. Otherwise the dialog would put the earlier text back after a refusal.
+  return html`<label>${label}<input name=${name} placeholder=${placeholder} value=${text} defaultValue=${text} onInput=${onInput} autocapitalize="off" autocomplete="off" /></label>
     ${below?.(text)}`;
 }
 

@@ -57,12 +57,11 @@ async function dialog(change, shownPattern, session) {
   /** @type {Answer<"listQueueRules", "versioned"> & {rules: Rule[]}} */
   const { rules, versioned = false } = await reader(session.board)("queues", { pattern: shownPattern ?? session.scope });
   const rule = rules.find((own) => own.pattern === shownPattern);
-  const title = asksForPattern ? verb : `${verb} ${shownPattern}?`;
   const obstacle = change.obstacle?.({ rule, versioned });
-  if (obstacle) return { title, verb, body: html`<p>${obstacle}</p>` };
+  if (obstacle) return { title: `You cannot ${verb.toLowerCase()} ${shownPattern}`, verb, body: html`<p>${obstacle}</p>` };
   let pattern = shownPattern ?? "";
   return {
-    title,
+    title: asksForPattern ? verb : `${verb} ${shownPattern}?`,
     verb,
     body: html`${rule && html`<div role="group" aria-label="The present rule">${summary(rule)}${lastChange(rule)}</div>`}
       ${change.body({ rule, versioned })}${textField("Reason", "reason")}`,

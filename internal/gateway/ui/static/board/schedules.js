@@ -40,9 +40,8 @@ const EFFECTS = {
  */
 function switchDialog(verb, schedule, session) {
   const { name, version, paused, items, value } = schedule;
-  const title = `${verb} the schedule ${name}?`;
   return {
-    title,
+    title: `${verb} the schedule ${name}?`,
     verb,
     body: html`<p>${EFFECTS[verb]}</p>
       ${facts({ Now: paused ? "paused" : "running", When: times(schedule), Items: items, Value: value !== undefined && valueBlock(value) })}`,
@@ -50,7 +49,7 @@ function switchDialog(verb, schedule, session) {
       /** @type {Answer<"listTriggers">} */
       const { triggers } = await reader(session.board)("triggers");
       const fresh = triggers.find((other) => other.name === name && isSchedule(other) && !other.removed);
-      return fresh ? switchDialog(verb, fresh, session) : { title, verb, body: null };
+      return fresh ? switchDialog(verb, fresh, session) : { title: "The schedule is gone", verb, body: null };
     },
     run: async (_, write) => {
       /** @type {Answer<"pauseSchedule">} */
