@@ -133,6 +133,9 @@ func (b *Board) Retry(ctx context.Context, items Selection, opts RetryOptions) (
 	if err != nil {
 		return total, err
 	}
+	if err := b.recountParts(ctx, items, &total); err != nil {
+		return total, uncheckedKeys(total, err)
+	}
 	return b.refuseIfPartial(ctx, items, total, 0)
 }
 

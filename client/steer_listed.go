@@ -29,9 +29,11 @@ func ParseETag(text string) (ETag, error) {
 //
 //	shown := map[string]client.ETag{}
 //	list := func(item client.Listed) { shown[item.Key] = item.ETag }
-//	_, err := board.Cancel(ctx, client.Selection{Pattern: "claims/*", DryRun: true, List: list}, client.CancelOptions{Children: true})
+//	_, err := board.Cancel(ctx, client.Selection{Pattern: "claims/*", DryRun: true, List: list}, client.CancelOptions{})
 //	// … ask the user …
 //	_, err = board.Cancel(ctx, client.Selection{IfMatch: shown}, client.CancelOptions{})
+//
+// If a selection has over 1,024 keys, an item may be listed twice: as selected, and with another effect.
 type Listed struct {
 	Key    string
 	ETag   ETag
@@ -83,4 +85,27 @@ func (b *Board) takeStep(ctx context.Context, cmd *boardpb.Command, list func(Li
 		}
 		return res, err
 	}
+}
+
+// recountParts corrects the counts of a retry whose IfMatch has taken several commands. One of those may have redone the items of a
+// later one, as dependents or sources, and they would then pass for stale.
+func (b *Board) recountParts(ctx context.Context, items Selection, total *Steered) error {
+	named := uint64(len(items.IfMatch))
+	mayOverlap := named > maxSelectedKeys && total.Dependents > 0 && total.Changed < named
+	if !mayOverlap || items.DryRun {
+		return nil
+	}
+	found, err := b.ItemsByKey(ctx, slices.Collect(maps.Keys(items.IfMatch)))
+	var queued uint64
+	for _, item := range found {
+		switch item.Status {
+		case boardpb.ItemStatus_ITEM_STATUS_DONE, boardpb.ItemStatus_ITEM_STATUS_PARKED, boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
+		default:
+			queued++
+		}
+	}
+	overlap := min(queued-min(queued, total.Changed), total.Dependents)
+	total.Changed += overlap
+	total.Dependents -= overlap
+	return err
 }

@@ -117,8 +117,7 @@ func (c canceller) takes(l, dependent *boardpb.Lease) bool {
 
 // mayCancel is mayChange for an item that the caller has not named, and which may therefore lie beyond its token's scope.
 func (c canceller) mayCancel(l *boardpb.Lease) bool {
-	reach := board.Reach{Board: c.x.BoardName(), Keys: []string{l.Key}}
-	return c.mayChange(l) && board.Admit(c.x.Cluster(), c.x.Command().Actor, reach) == nil
+	return c.mayChange(l) && c.inScope(l)
 }
 
 // weight is how many changes an item counts for, given its number of links to prerequisites (its Needs and After). It keeps a

@@ -48,6 +48,12 @@ func (e editor) changesMoreThanDelay() bool {
 	return slices.ContainsFunc(e.fields(), func(field string) bool { return field != "delay" })
 }
 
+// mayChangeInput tells whether the edit sets anything that a job works from.
+func (e editor) mayChangeInput() bool {
+	setsValue := e.op.Value != nil || e.op.Attachments != nil
+	return setsValue || e.op.Needs != nil || e.op.After != nil
+}
+
 // fields names what the edit changes.
 func (e editor) fields() (names []string) {
 	add := func(name string, changes bool) {
@@ -75,6 +81,9 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	}
 	e.count(l, boardpb.ListedItem_EFFECT_CHANGED)
 	if e.items.DryRun {
+		if l.Status() != done && e.mayChangeInput() {
+			e.listChildren(l)
+		}
 		return true, nil
 	}
 	// e.changes measures how full the step is. An item weighs more with long lists of prerequisites, or with a large value.

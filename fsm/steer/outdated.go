@@ -161,10 +161,6 @@ func (r retrier) mayWithdrawOwed(t *boardpb.Trigger) bool {
 	return (r.isAdmin || t.Author == board.Caller(r.x)) && board.ReachesTrigger(r.x, t)
 }
 
-func (r retrier) inScope(l *boardpb.Lease) bool {
-	return board.Admit(r.x.Cluster(), r.x.Command().Actor, board.Reach{Board: r.x.BoardName(), Keys: []string{l.Key}}) == nil
-}
-
 // countOutdated counts the users of l's result, which is about to be sent back. It leaves out those that this retry runs again
 // anyway.
 func (r retrier) countOutdated(l *boardpb.Lease) {

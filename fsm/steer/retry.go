@@ -83,6 +83,7 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	goesBack := r.selects(l)
 	if r.onlyForgets(l) {
 		r.count(l, boardpb.ListedItem_EFFECT_CHANGED)
+		r.listChildren(l)
 		if !r.items.DryRun {
 			r.changes += weight(len(l.Needs) + len(l.After))
 			board.ForgetChildren(r.x, l)
@@ -150,6 +151,9 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 		r.countOutdatedJobs(l, true)
 	}
 	r.count(l, boardpb.ListedItem_EFFECT_CHANGED)
+	if r.items.List && r.from == "" && r.startsAfresh(l) {
+		r.listChildren(l)
+	}
 	if !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))
 		if r.afresh {
@@ -158,12 +162,17 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 		if r.from != "" {
 			r.x.RewindTo(l.Key, r.from)
 		}
-		if r.afresh || l.Status() == done && !r.x.GoesBack(l.Key) {
+		if r.startsAfresh(l) {
 			board.ForgetChildren(r.x, l)
 		}
 		board.Requeue(r.x, l, r.note)
 	}
 	return nil
+}
+
+// startsAfresh tells whether a retried job runs from its start, and so forgets all its children.
+func (r retrier) startsAfresh(l *boardpb.Lease) bool {
+	return r.afresh || l.Status() == done && !r.x.GoesBack(l.Key)
 }
 
 // descent is an item on the way down to the prerequisites that go before it.

@@ -9,13 +9,17 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A person decides on what a dry run has listed, and the real command comes seconds or minutes later. So the list has an etag for each
 // item, and a command with those etags leaves alone what has changed meanwhile.
 
-// maxListedBytes keeps the answer of one step well within a gRPC message. Only a step that is unbounded can reach it.
-const maxListedBytes = 3 << 20
+const (
+	// maxListedBytes keeps the answer of one step within a gRPC message. It takes tens of thousands of dependents or children.
+	maxListedBytes = 3 << 20
+	bytesBesideKey = 16
+)
 
 // etagOf sums up what a person decides on: which item it is, its attempt, whether it has ended, and all that an edit can change.
 // The item's rev would not do. It rises with each checkpoint of a running job, and when this very command ends a prerequisite.
@@ -64,7 +68,6 @@ func (s *step) list(l *boardpb.Lease, effect boardpb.ListedItem_Effect) {
 	if !s.items.List || s.listedBytes > maxListedBytes {
 		return
 	}
-	const bytesBesideKey = 16
 	s.listedBytes += len(l.Key) + bytesBesideKey
 	s.listed = append(s.listed, &boardpb.ListedItem{Key: strings.Clone(l.Key), Etag: etagOf(s.x, l), Effect: effect})
 }
@@ -73,6 +76,22 @@ func (s *step) list(l *boardpb.Lease, effect boardpb.ListedItem_Effect) {
 func (s *step) listIfAsleep(l *boardpb.Lease) {
 	if s.letsSleep(l) && s.matches(l) && s.mayChange(l) {
 		s.list(l, boardpb.ListedItem_EFFECT_ASLEEP)
+	}
+}
+
+// listChildren lists the children that a job would forget by starting afresh. Their descendants would go with them.
+func (s *step) listChildren(job *boardpb.Lease) {
+	if !s.items.List {
+		return
+	}
+	const mostListed = maxListedBytes / bytesBesideKey
+	for _, key := range s.x.NextChildren(job, nil, mostListed) {
+		s.scanned++
+		child := s.x.Lease(key)
+		isForgotten := child.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE
+		if child.ChildOf != leaseinfo.Adopted && !isForgotten && s.inScope(child) {
+			s.list(child, boardpb.ListedItem_EFFECT_CHILD)
+		}
 	}
 }
 

@@ -132,6 +132,11 @@ func (s *step) mayChange(l *boardpb.Lease) bool {
 		s.x.Command().GetCancelItems() != nil && l.Lineage.GetParentPoster() == board.Caller(s.x)
 }
 
+// inScope tells whether the caller's token covers an item. That is known only of those that the caller has named.
+func (s *step) inScope(l *boardpb.Lease) bool {
+	return board.Admit(s.x.Cluster(), s.x.Command().Actor, board.Reach{Board: s.x.BoardName(), Keys: []string{l.Key}}) == nil
+}
+
 // full tells whether the step has changed as much as it may.
 func (s *step) full() bool {
 	return !s.unbounded && s.changes >= max(cmp.Or(s.x.Budget().StepItems, state.SteerPerStep), s.descended/descentShare)

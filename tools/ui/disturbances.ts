@@ -104,6 +104,7 @@ const CASES: Case[] = [
     alone: ["Edited 2 ready items.", "edit a", "edit b"],
     meanwhile: (b) => Promise.all([edit("a", { for: "bob" })(b), b.post(["c"])]),
     disturbed: ["Edited 1 of 2 items.", "edit b"],
+    confirmedAgain: ["Edited 3 ready items.", "edit a", "edit b", "edit b", "edit c"],
   },
   {
     name: "Cancel",
@@ -129,7 +130,21 @@ const CASES: Case[] = [
     lists: ["a", "b", "c"],
     alone: ["Cancelled 2 ready items and 1 dependent.", "cancel a", "cancel b", "cancel c"],
     meanwhile: (b) => Promise.all([b.claim("b", "scout"), b.post(["d"]), b.post(["e"], { needs: ["claims/a"] })]),
-    disturbed: ["Cancelled 2 of 3 items.", "cancel a", "cancel c"],
+    disturbed: ["Cancelled 1 of 2 items and 1 dependent.", "cancel a", "cancel c"],
+  },
+  {
+    name: "Cancel with dependents",
+    given: (b) =>
+      inTurn(
+        () => b.post(["a"]),
+        () => b.post(["b"], { needs: ["claims/a"] }),
+      ),
+    screen: "items",
+    press: "Cancel claims/a",
+    tick: "Also cancel dependents (1 item)",
+    alone: ["Cancelled claims/a and 1 dependent.", "cancel a", "cancel b"],
+    meanwhile: (b) => complete(b, "a"),
+    disturbed: ["There is nothing to cancel"],
   },
   {
     name: "Cancel all with descendants",
@@ -145,7 +160,7 @@ const CASES: Case[] = [
     lists: ["job", "job-1", "job-2"],
     alone: ["Cancelled 1 item and 2 descendants.", "cancel job", "cancel job-1", "cancel job-2"],
     meanwhile: (b) => postChild(b, "job-1", "late"),
-    disturbed: ["Cancelled 2 of 3 items.", "cancel job", "cancel job-2"],
+    disturbed: ["Cancelled 1 item and 1 descendant.", "cancel job", "cancel job-2"],
   },
   {
     name: "Cancel children",
@@ -222,13 +237,13 @@ const CASES: Case[] = [
     press: "Retry all delayed",
     tick: "Also wake 1 sleeping job",
     lists: ["a", "nap"],
-    alone: ["Retried 1 delayed item and 1 sleeping job.", "unpark a", "unpark nap"],
+    alone: ["Retried 2 delayed items.", "unpark a", "unpark nap"],
     meanwhile: (b) =>
       inTurn(
         () => b.post(["b"]),
         () => pause(b, "b"),
       ),
-    disturbed: ["Retried 1 delayed item and 1 sleeping job.", "unpark a", "unpark nap"],
+    disturbed: ["Retried 2 delayed items.", "unpark a", "unpark nap"],
   },
   {
     name: "Retry all that are retrying",
@@ -448,6 +463,30 @@ export function disturbanceTests() {
     await confirm(page, REFUSED);
     await confirm(page, "Edited claims/a.");
     assert.partialDeepStrictEqual(await board.call("keys/claims/a"), { value: "mine", lease: { priority: 2, for: "bob" } });
+  });
+
+  test("second person: a double click does not confirm what the dialog shows after its refusal", async (t) => {
+    const { page, board } = await openDialog(t, CASES.find(({ name }) => name === "Cancel") as Case);
+    await board.claim("a", "scout");
+    await confirm(page, REFUSED);
+    await page.locator("dialog .primary:not([aria-disabled=true])").hover();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    await see(page.getByRole("dialog"), REFUSED); // a confirmation would have cleared it
+    assert.equal(await board.status("a"), "held");
+  });
+
+  test("a retry of a result names the children that it withdraws", async (t) => {
+    const board = await newBoard("afresh");
+    await board.post(["job"]);
+    const { lease } = await board.claim("job", "scout");
+    await board.call(`items?lease=${lease}`, { items: [item("part")], child: true }, "scout");
+    await board.call(`claims/${lease}/complete`, { result: 1 }, "scout");
+    const page = await open(t, "afresh/items");
+    await fill(page, "Retry claims/job");
+    await see(page.locator("dialog .keys"), "claims/part");
+    await confirm(page, "Retried claims/job, and withdrew 1 item.");
+    await eventually(async () => assert.equal(await board.status("part"), "cancelled"));
   });
 
   test("a list of failures retries its parked and its pausing items", async (t) => {

@@ -131,7 +131,7 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 			return nil, err
 		}
 	}
-	var listed listing
+	listed := newListing()
 	if in.List {
 		items.List = listed.add
 	}
@@ -158,7 +158,7 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 		return nil, partlyDone(err, !in.DryRun && (replayed || changedSome))
 	}
 	replayed = replayed || q.replay.Happened()
-	o := jsonform.Steered(total, in.DryRun)
+	o := jsonform.Steered(listed.withoutRepeats(total), in.DryRun)
 	if in.List {
 		listed.addTo(&o)
 	}

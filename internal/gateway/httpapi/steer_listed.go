@@ -25,23 +25,50 @@ const (
 
 // A listing collects the items of a dry run, as far as one request can name them again.
 type listing struct {
-	items    []jsonform.Object
+	items    []client.Listed
+	places   map[string]int // in items, by key
 	bytes    int
 	unlisted uint64
+
+	// A long list of keys takes several commands, and each takes the items of the others for dependents and the like.
+	// These count such repeats by their effect.
+	repeats map[boardpb.ListedItem_Effect]uint64
+}
+
+func newListing() *listing {
+	return &listing{places: map[string]int{}, repeats: map[boardpb.ListedItem_Effect]uint64{}}
 }
 
 func (l *listing) add(item client.Listed) {
+	if at, isRepeat := l.places[item.Key]; isRepeat {
+		if item.Effect == boardpb.ListedItem_EFFECT_CHANGED {
+			item, l.items[at] = l.items[at], item
+		}
+		l.repeats[item.Effect]++
+		return
+	}
 	l.bytes += len(item.Key) + len(`"":"01234567",`)
 	if len(l.items) == maxElements || l.bytes > maxListingBytes {
 		l.unlisted++
 		return
 	}
-	effect := jsonform.EnumWord(item.Effect.String(), "EFFECT_")
-	l.items = append(l.items, jsonform.Obj("key", item.Key, "etag", item.ETag.String(), "effect", effect))
+	l.places[item.Key] = len(l.items)
+	l.items = append(l.items, item)
+}
+
+// withoutRepeats makes the counts of the dry run agree with its list.
+func (l *listing) withoutRepeats(total client.Steered) client.Steered {
+	total.Dependents -= l.repeats[boardpb.ListedItem_EFFECT_DEPENDENT] + l.repeats[boardpb.ListedItem_EFFECT_SOURCE]
+	total.Outdated -= l.repeats[boardpb.ListedItem_EFFECT_OUTDATED]
+	total.Withdrawn -= l.repeats[boardpb.ListedItem_EFFECT_WITHDRAWN]
+	total.Children -= min(total.Children, l.repeats[boardpb.ListedItem_EFFECT_CHILD]) // only a cancel counts them
+	return total
 }
 
 func (l *listing) addTo(answer *jsonform.Object) {
-	answer.Add("items", append([]jsonform.Object{}, l.items...))
+	answer.Add("items", jsonform.Each(l.items, func(item client.Listed) jsonform.Object {
+		return jsonform.Obj("key", item.Key, "etag", item.ETag.String(), "effect", jsonform.EnumWord(item.Effect.String(), "EFFECT_"))
+	}))
 	answer.AddSet("unlisted", l.unlisted)
 }
 
@@ -94,7 +121,7 @@ func unshownEffect(ctx context.Context, items client.Selection, mayAffect []stri
 
 // listHeld answers the dry run of a release. A held item cannot be edited, so its generation serves as its etag.
 func listHeld(items []*boardpb.Lease, answer *jsonform.Object) {
-	var all listing
+	all := newListing()
 	for _, l := range items {
 		all.add(client.Listed{Key: l.Key, ETag: client.ETag(l.Generation), Effect: boardpb.ListedItem_EFFECT_CHANGED})
 	}

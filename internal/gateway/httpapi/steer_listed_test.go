@@ -102,6 +102,49 @@ func TestARetryWithIfMatchReachesNoOtherItem(t *testing.T) {
 	})
 }
 
+func TestALongListCountsEachItemOnce(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		for i := range 600 {
+			c.call(200, "POST /items", fmt.Sprintf(`{"items":[{"key":"claims/a%d","value":1},{"key":"claims/b%[1]d","value":1,"needs":["claims/a%[1]d"]}]}`, i))
+			c.finish(fmt.Sprint("a", i))
+			c.finish(fmt.Sprint("b", i))
+		}
+		retry := c.listed("retry", `"pattern":"claims/*","status":"done"`, "changed") + `,"status":"done","dependents":true`
+		c.call(200, "POST /items/retry", `{`+retry+`,"dry_run":true,"list":true}`).want(`{"changed":1200,"dependents":null}`)
+		c.call(200, "POST /items/retry", `{`+retry+`}`).want(`{"changed":1200,"dependents":null}`)
+	})
+}
+
+func TestADryRunListsTheChildrenThatAJobWouldForget(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.post("job")
+		claim := c.call(200, "POST /claims", `{"key":"claims/job"}`)
+		c.call(200, "POST /items?lease="+claim.text("lease"), `{"key":"claims/part","value":1,"child":true}`)
+		c.call(200, claim.leaseRoute("release"), `{}`)
+		const withChild = `{"items":[{"key":"claims/job","effect":"changed"},{"key":"claims/part","effect":"child"}]}`
+		c.call(200, "POST /items/edit", `{"key":"claims/job","value":2,"dry_run":true,"list":true}`).want(withChild)
+		c.call(200, "POST /items/edit", `{"key":"claims/job","priority":2,"dry_run":true,"list":true}`).want(`{"items":[{"key":"claims/job"}]}`)
+		c.finish("job")
+		c.call(200, "POST /items/retry", `{"key":"claims/job","status":"done","dry_run":true,"list":true}`).want(withChild)
+		retry := c.listed("retry", `"key":"claims/job","status":"done"`, "changed") + `,"status":"done"`
+		c.call(409, "POST /items/retry", `{`+retry+`}`).want(`{"field":"may_affect","key":"claims/part"}`)
+	})
+}
+
+func TestAReplyIfOpenIsSentOnce(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /inbox", `{"to":"human","text":"Which licence?"}`)
+		const reply = `{"reply_to":1,"text":"MIT.","person":true,"if_open":true}`
+		for range 2 {
+			c.call(200, "POST /inbox", reply, "Idempotency-Key: k").want(`{"message":2}`)
+		}
+		c.call(409, "POST /inbox", reply).want(`{"field":"if_open"}`)
+	})
+}
+
 func TestAReleaseWithIfMatchSparesALaterHolder(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {

@@ -152,6 +152,8 @@ declare global {
     run?: (form: FormData, write: Write) => Promise<string | DialogContent>;
     /** Builds the content anew, after the board has refused the action because of its present state. Typed text stays in its field. */
     again?: () => Promise<DialogContent>;
+    /** If an outcome has this, it is shown below the body, and what the user has typed stays in the form. */
+    note?: unknown;
     /** The message to show in place of this content, if the user has closed the dialog before the content was ready. */
     brief?: string;
     danger?: boolean;

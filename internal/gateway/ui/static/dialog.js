@@ -19,6 +19,17 @@ const refusedNotice = (error, fresh) => html`<p class="notice warn" role="alert"
     <span>${fresh.run ? "This dialog shows the present state. Check it, and confirm again." : `${visible(fresh.title)}.`}</span></p>
   ${!fresh.run && fresh.body}`;
 
+/**
+ * The node answers faster than the second half of a double click comes, or the repeat of a held key. Those must not confirm what the
+ * dialog shows next.
+ * @param {MouseEvent & KeyboardEvent & {target: Element}} event
+ */
+function ignoreRepeat(event) {
+  const isSecondClick = event.detail > 1 && event.target.matches("footer button");
+  const isHeldEnter = event.repeat && event.key === "Enter" && !event.target.matches("textarea");
+  if (isSecondClick || isHeldEnter) event.preventDefault();
+}
+
 /** @param {{content: DialogContent, onClose: (message?: string) => void}} props */
 export function Dialog({ content: first, onClose }) {
   const [session] = useState(useSession()); // as it was when the dialog opened, so that a board which replaces this one is left alone
@@ -26,7 +37,7 @@ export function Dialog({ content: first, onClose }) {
   const { title, body, verb, run, again, danger } = content;
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const isOpen = () => Boolean(dialog.current?.open);
-  const { busy, inDoubt, perform } = useWrites(isOpen);
+  const { busy, doubt, perform } = useWrites(isOpen);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   useLayoutEffect(() => restoreEdits?.(), [restoreEdits]);
 
@@ -35,8 +46,8 @@ export function Dialog({ content: first, onClose }) {
     if (typeof outcome === "string") {
       dialog.current?.close();
       onClose(outcome);
-    } else if (isOpen()) setShown({ content: outcome });
-    else onClose(outcome.brief);
+    } else if (!isOpen()) onClose(outcome.brief);
+    else setShown({ content: outcome, notice: outcome.note, restoreEdits: outcome.note ? rememberEdits(dialog.current) : undefined });
   }
 
   /** @param {import("./api.js").Problem} error */
@@ -56,11 +67,11 @@ export function Dialog({ content: first, onClose }) {
   // The button that had the focus may be gone.
   useLayoutEffect(() => {
     if (!dialog.current?.contains(document.activeElement)) dialog.current?.querySelector("button")?.focus();
-  }, [run, inDoubt]);
-  return html`<dialog ref=${dialog} aria-labelledby="question" onClose=${() => onClose()}><form onSubmit=${confirm}>
+  }, [run, Boolean(doubt)]);
+  return html`<dialog ref=${dialog} aria-labelledby="question" onClose=${() => onClose()}><form onSubmit=${confirm} onClick=${ignoreRepeat} onKeyDown=${ignoreRepeat}>
     <h2 id="question">${visible(title)}</h2>
-    <div class="contents" inert=${inDoubt}>${body}</div>
-    ${inDoubt ? doubtNotice() : notice}
+    <div class="contents" inert=${Boolean(doubt)}>${body}</div>
+    ${doubt ? doubtNotice(doubt) : notice}
     <footer>
       <button type="button" onClick=${() => dialog.current?.close()}>Close</button>
       ${run && html`<button class="primary ${danger ? "danger" : ""}" aria-disabled=${Boolean(busy)}>${busy ? "Working…" : verb}</button>`}

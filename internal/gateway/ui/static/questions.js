@@ -33,7 +33,7 @@ function ReplyForm({ question, closed, onDone }) {
   const { message, from } = question;
   const [text, setText] = useState(drafts.get(message)?.text ?? "");
   const [error, setError] = useState(/** @type {Loaded<never>["error"]} */ (undefined));
-  const { inDoubt, perform } = useWrites();
+  const { doubt, perform } = useWrites();
   // The draft knows this, because a reply stays on its way while the user leaves the screen and comes back.
   const isSending = () => Boolean(drafts.get(message)?.sending);
   const busy = isSending();
@@ -74,7 +74,7 @@ function ReplyForm({ question, closed, onDone }) {
     <button class="primary" aria-label=${`Reply to #${message}`} aria-disabled=${busy}>${busy ? "Sending…" : "Reply"}</button>
     <button type="button" aria-label=${`${dismissal} #${message}`} onClick=${dismiss}>${dismissal}</button>
     ${closed && !busy && html`<p class="notice warn" role="status"><span>This question is no longer open. <a href=${thread}>Read its thread</a>, or send your reply as well.</span></p>`}
-    ${inDoubt ? doubtNotice() : error && problem(error)}
+    ${doubt ? doubtNotice(doubt) : error && problem(error)}
   </form>`;
 }
 

@@ -57,8 +57,13 @@ function answerAction(row, asking, label, choice) {
       ${inWords && html`<label>Your answer<textarea class="prose" name="answer" rows="3" required /></label>`}`,
     run: (form, write) => answer(row, shown, choice ?? form.get("answer"), session, write),
     // A second click must not say Yes to a question that has only just appeared, so only typed words are worth keeping.
-    again: inWords ? async () => dialog(session, await loadQuestion(reader(session.board), row.key, shown)) : undefined,
+    again: inWords ? () => freshDialog(session, shown) : undefined,
   });
+  /** @param {Session} session @param {Asking} shown */
+  async function freshDialog(session, shown) {
+    const now = await loadQuestion(reader(session.board), row.key, shown);
+    return now.isOpen ? dialog(session, now) : { title: "There is nothing to answer", verb: label, body: null };
+  }
   return h(Action, { label, subject: `to ${row.key}`, roles: WRITERS, dialog });
 }
 

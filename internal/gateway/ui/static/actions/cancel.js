@@ -1,9 +1,10 @@
 // The dialogs that cancel items, and the descendants of items that have ended. A job's children are the items that it has posted.
+import { asProblem } from "../api.js";
 import { Action } from "../dialog.js";
 import { plural } from "../format.js";
 import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
-import { checkbox, textField, typed } from "./fields.js";
+import { checkbox, mistake, textField, typed } from "./fields.js";
 import { canList, etagsOf, keyList, keysOf, makePlan, notice } from "./plan.js";
 import { WRITERS } from "./roles.js";
 import { carryOut, leftAlone, steeringDialog } from "./steer.js";
@@ -30,7 +31,33 @@ function offer(label, name, wider, plan) {
     ${notice(`These ${name} stay in any case:`, spared)}`;
 }
 
-/** @param {Target} target @param {Session} session */
+/**
+ * Keeps those of the shown dependents or children that are unfinished, and belong to an item that the plan has really cancelled.
+ * @param {Session} session @param {Plan} plan @param {"dependents" | "children"} others @param {ListedItem[]} shown
+ */
+async function stillBehind(session, plan, others, shown) {
+  const now = await makePlan(session, "cancel", { keys: keysOf(plan.listed("changed")), status: "cancelled", [others]: true });
+  const behind = new Set(keysOf(now.listed("dependent", "child")));
+  return shown.filter(({ key }) => behind.has(key));
+}
+
+/** @param {unknown} error @returns {never} */
+function restFailed(error) {
+  throw mistake(`The selected items are cancelled, but those behind them may not be: ${asProblem(error).message}`, "Look at them again.");
+}
+
+/** @param {Write} write @param {ListedItem[]} items @param {string} reason @returns {Promise<Partial<Steered>>} */
+const cancelEach = async (write, items, reason) =>
+  items.length === 0
+    ? {}
+    : carryOut(write, "cancel", { if_match: etagsOf(items), reason }).catch((error) =>
+        [404, 409].includes(asProblem(error).status) ? { stale: items.length } : restFailed(error),
+      );
+
+/**
+ * The selected items go first, so that nothing is cancelled for the sake of one that the board leaves alone.
+ * @param {Target} target @param {Session} session
+ */
 export function cancelDialog(target, session) {
   // Without a status, the plan would include the descendants of matching items that have ended earlier.
   const selects = target.filter && { status: target.filter.status || UNFINISHED };
@@ -46,13 +73,22 @@ export function cancelDialog(target, session) {
         ${textField("Reason", "reason")}
         ${offer("Also cancel dependents", "dependents", needing, plan)}
         ${offer("Also cancel descendants", "children", tree, plan)}`,
-      read: (form) => {
-        const selected = etagsOf(plan.listed("changed"));
-        const descendant = form.has("children") ? tree.listed("child").filter(({ key }) => !(key in selected)) : [];
-        const taken = { ...selected, ...etagsOf(descendant) };
-        const dependent = form.has("dependents") ? needing.listed("dependent").filter(({ key }) => !(key in taken)) : [];
-        const dependents = (!plan.isListed && form.has("dependents")) || undefined;
-        return { fields: { reason: typed(form, "reason"), dependents }, also: { dependent, descendant } };
+      read: (form) => ({ fields: { reason: typed(form, "reason"), dependents: (!plan.isListed && form.has("dependents")) || undefined } }),
+      finish: async (form, write, first) => {
+        let counts = first;
+        for (const [others, wider] of /** @type {const} */ ([
+          ["children", tree],
+          ["dependents", needing],
+        ])) {
+          if (!form.has(others) || !plan.isListed) continue;
+          const shown = wider.listed("dependent", "child");
+          const hasMovedOn = first.stale || counts.children;
+          const items = hasMovedOn ? await stillBehind(session, plan, others, shown).catch(restFailed) : shown;
+          const more = await cancelEach(write, items, typed(form, "reason"));
+          const sum = (/** @type {"held" | "stale"} */ name) => (counts[name] ?? 0) + (more[name] ?? 0);
+          counts = { ...counts, [others]: more.changed, held: sum("held"), stale: sum("stale") };
+        }
+        return counts;
       },
       followUp: async (report, counts) => {
         const mayLeaveSome = tree.children || counts.children_left || counts.children_unknown;

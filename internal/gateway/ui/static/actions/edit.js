@@ -4,12 +4,14 @@ import { visible } from "../format.js";
 import { facts, html } from "../widgets.js";
 import { filePicker } from "./attach.js";
 import { changesIn, checkbox, initialValue, itemFields, mistake, textField, typed } from "./fields.js";
+import { childrenPart } from "./plan.js";
 import { steeringDialog } from "./steer.js";
 
 /** @typedef {import("./fields.js").Initial & {attachments?: Attachment[]}} Current */
 
 const LABELS = /** @type {const} */ ({ value: "Value", priority: "Priority", for: "Assigned to", needs: "Needs", after: "After" });
-const EFFECT = "A job that has waited starts afresh with a new value or new prerequisites, and its children are withdrawn.";
+const SLEEP_OF_ONE = "A new delay replaces the sleep or timeout of a job that waits.";
+const SLEEPS_OF_MANY = "A new delay leaves the sleeps and timeouts of jobs as they are.";
 
 /** Reads an item's whole input, which may be an earlier version of its key. @param {string} key @param {Get} get */
 async function currentInput(key, get) {
@@ -75,7 +77,7 @@ export function editDialog(target, session) {
   /** @type {Current | undefined} */
   let first;
   /** @type {import("./steer.js").Steering["prepare"]} */
-  async function prepare(_, { match, filter }) {
+  async function prepare(plan, { match, filter }) {
     const current = match ? await currentFields(match, session) : {};
     first ??= current;
     return {
@@ -83,13 +85,14 @@ export function editDialog(target, session) {
         ${files.field(current.attachments)}
         ${filter && html`<fieldset><legend>Remove</legend>${CLEARABLE.map(([name, label]) => checkbox(label, `clear-${name}`))}</fieldset>`}
         ${textField("Reason", "reason")}
-        <small>${EFFECT}${filter && " A new delay leaves the sleeps and timeouts of jobs as they are."}</small>`,
+        ${childrenPart("With a new value, files or prerequisites, a job starts afresh", plan)}
+        <small>${plan.changed > 1 ? SLEEPS_OF_MANY : (filter || match?.claim?.wait) && SLEEP_OF_ONE}</small>`,
       // Items that have ended are edited only if the request names their status.
       read: async (form) => ({
         fields: { ...(await editIn(form, current, files)), ...(["done", "cancelled"].includes(status ?? "") && { status }) },
       }),
     };
   }
-  const trial = { priority: 5 }; // even a dry run of an edit must name some field
+  const trial = { value: "" }; // the change that reaches the most items
   return steeringDialog({ route: "edit", verb: "Edit", past: "Edited", selects: { status }, trial, prepare }, target, session);
 }

@@ -44,3 +44,14 @@ export const keyList = (items) => items.length > 0 && h(KeyList, { items });
 /** @param {string} heading @param {unknown[]} lines */
 export const notice = (heading, lines) =>
   lines.length > 0 && html`<p class="notice warn" role="alert"><b>${heading}</b>${lines.map((line) => html`<span>${line}</span>`)}</p>`;
+
+/** Names the children that their job forgets. @param {string} when @param {Plan} plan */
+export function childrenPart(when, plan) {
+  const children = plan.listed("child");
+  return (
+    children.length > 0 && [
+      html`<p class="notice warn">${when}, so these children are withdrawn, with their descendants:</p>`,
+      keyList(children),
+    ]
+  );
+}

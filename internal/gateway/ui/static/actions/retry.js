@@ -2,7 +2,7 @@
 import { plural } from "../format.js";
 import { html } from "../widgets.js";
 import { checkbox, mistake, textField, typed } from "./fields.js";
-import { etagsOf, keyList, keysOf, makePlan } from "./plan.js";
+import { childrenPart, etagsOf, keyList, keysOf, makePlan } from "./plan.js";
 import { steeringDialog } from "./steer.js";
 import { selectionOf } from "./target.js";
 
@@ -10,7 +10,7 @@ import { selectionOf } from "./target.js";
 export const RETRY_EFFECTS = {
   parked: "A retried item goes to the end of the queue with all its attempts.",
   cancelled: "A retried item goes to the end of the queue with all its attempts.",
-  done: "The work will be done again, and waiting items that need it are blocked until then. The next worker gets the earlier result. Any children that its job had posted are withdrawn.",
+  done: "The work will be done again, and waiting items that need it are blocked until then. The next worker gets the earlier result.",
   delayed: "The delay ends now. A job that sleeps is woken. Earlier attempts still count.",
   retrying: "The items that pause after a failure are ready at once. Earlier attempts still count.",
   "": "A parked item goes to the end of the queue with all its attempts. The others stay as they are.",
@@ -18,10 +18,14 @@ export const RETRY_EFFECTS = {
 const FAILURES_EFFECT = "A parked item goes to the end of the queue with all its attempts, and one that pauses is ready at once.";
 
 /** The items that a retry reaches beside the selected ones. @param {Plan} plan */
-const affectedBy = (plan) => plan.listed("outdated", "dependent", "withdrawn", "source");
+const affectedBy = (plan) => plan.listed("outdated", "dependent", "withdrawn", "source", "child");
 
 /** The node refuses the retry if it would reach any other item. @param {Plan} plan */
-const mayAffect = (plan) => (plan.isListed ? keysOf(affectedBy(plan)) : undefined);
+function mayAffect(plan) {
+  const affected = keysOf(affectedBy(plan));
+  if (plan.unlisted && affected.length) throw mistake("this affects more items than a dialog can show", "use the command raftboard retry");
+  return plan.isListed ? affected : undefined;
+}
 
 /** @param {Plan} alone @param {Plan} withDependents */
 const dependentsPart = (alone, withDependents) => html`
@@ -53,13 +57,20 @@ export function retryDialog(target, session) {
     const sleepers = plan.listed("asleep");
     return {
       body: html`<p>${ofFailures ? FAILURES_EFFECT : RETRY_EFFECTS[shown]}</p>${textField("Note for the next worker", "note")}
-        ${Boolean(alone.outdated) && dependentsPart(alone, withDependents)}${sleepersPart(sleepers)}`,
+        ${Boolean(alone.outdated) && dependentsPart(alone, withDependents)}${sleepersPart(sleepers)}
+        ${childrenPart("The work starts afresh", alone)}`,
       read: (form) => {
         const woken = form.has("wake") ? sleepers : [];
         if (!plan.changed && !woken.length) throw mistake("only sleeping jobs match", "tick the box to wake them, or close this dialog");
         const dependents = form.has("dependents");
         const fields = { note: typed(form, "note"), dependents, may_affect: mayAffect(dependents ? withDependents : alone) };
-        return { fields: { ...fields, ...(plan.isListed && { status }) }, also: { "sleeping job": woken } };
+        return { fields: { ...fields, ...(plan.isListed && { status }) }, also: woken };
+      },
+      // The node's own count is too high for a very long list, and lacks the children.
+      finish: async (form, _, counts) => {
+        if (!plan.isListed || counts.stale) return counts;
+        const done = form.has("dependents") ? withDependents : alone;
+        return { ...counts, outdated: done.outdated, withdrawn: (counts.withdrawn ?? 0) + done.listed("child").length };
       },
     };
   }

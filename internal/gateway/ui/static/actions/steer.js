@@ -20,13 +20,11 @@ import { nameOf, reloaded, selectionOf, targetFacts } from "./target.js";
  * @typedef {object} Form
  * @property {unknown} body
  * @property {(form: FormData) => Choice | Promise<Choice>} read
+ * @property {(form: FormData, write: Write, counts: Steered) => Promise<Steered>} [finish] Does the rest, and corrects the counts.
  * @property {(report: Report, counts: Steered) => Promise<DialogContent | undefined>} [followUp] Offers a further action.
  */
 
-/**
- * What the user has chosen. `also` has further items to change, by the noun for them.
- * @typedef {{fields: object, also?: Record<string, ListedItem[]>}} Choice
- */
+/** What the user has chosen. `also` has items to change beside the planned ones. @typedef {{fields: object, also?: ListedItem[]}} Choice */
 
 /** @typedef {DialogContent & {brief: string}} Report */
 
@@ -53,7 +51,8 @@ export async function carryOut(write, route, request) {
   } catch (error) {
     const { body } = asProblem(error);
     if (body.field !== "left_alone") throw error;
-    if (!body.changed) throw new Problem(409, { detail: `the board has left alone ${leftAlone(body, route).join(" ")}` });
+    if (!body.changed)
+      throw new Problem(409, { ...body, detail: `the board has left alone ${leftAlone(body, route).join(" ")}`, hint: "" });
     return /** @type {Steered} */ (body);
   }
 }
@@ -65,23 +64,18 @@ function asShown(plan, target, also) {
 }
 
 /**
- * Names what the action has changed, as in "claims/a and 2 dependents".
- * @param {Plan} plan @param {Target} target @param {Choice} choice @param {Steered} counts
+ * Names what the action has changed, as in "claims/a and 2 dependents". `named` is how many items it was asked to change.
+ * @param {Plan} plan @param {Target} target @param {number} named @param {Steered} counts
  */
-function changedText(plan, target, { also = {} }, counts) {
-  const others = Object.entries(also).filter(([, items]) => items.length);
-  const total = plan.changed + others.flatMap(([, items]) => items).length;
-  const sources = plan.listed("source").length;
-  const parts =
-    counts.changed < total
-      ? [`${number(counts.changed)} of ${plural(total, "item")}`]
-      : [
-          plan.changed > 0 && nameOf(target, counts.changed - total + plan.changed),
-          ...others.map(([noun, items]) => plural(items.length, noun)),
-        ];
-  const { dependents = 0 } = counts;
-  if (dependents) parts.push(sources ? `${plural(dependents, "outdated item")} that it was made from` : plural(dependents, "dependent"));
-  return parts.filter(Boolean).join(" and ");
+function changedText(plan, target, named, { changed, dependents, children }) {
+  const areSources = plan.listed("source").length > 0;
+  return [
+    changed < named ? `${number(changed)} of ${plural(named, "item")}` : nameOf(target, changed),
+    dependents && (areSources ? `${plural(dependents, "outdated item")} that it was made from` : plural(dependents, "dependent")),
+    children && plural(children, "descendant"),
+  ]
+    .filter(Boolean)
+    .join(" and ");
 }
 
 /** @param {Steering} steering @param {string} changed @param {Steered} counts @returns {Report} */
@@ -90,7 +84,7 @@ function reportOf({ route, verb, past }, changed, counts) {
   const title = [
     `${past} ${changed}`,
     route === "cancel" && held && `, which ended ${plural(held, "lease")}`,
-    withdrawn && `, and withdrew ${plural(withdrawn, "triggered item")}`,
+    withdrawn && `, and withdrew ${plural(withdrawn, "item")}`,
     ".",
     route === "edit" && done && ` The result of ${plural(done, "done item")} stays. Use Retry to run the work again.`,
     outdated && ` Now outdated: ${plural(outdated, "dependent")}.`,
@@ -105,6 +99,17 @@ function reportOf({ route, verb, past }, changed, counts) {
     brief: [title, left.length > 0 && "Left alone:", ...left].filter(Boolean).join(" "),
   };
 }
+
+/**
+ * Shows the report of an action that has left changed items alone, above a fresh form that still has the user's text.
+ * @param {Report} report @param {DialogContent} fresh @returns {DialogContent}
+ */
+const withFreshForm = ({ title, brief, body }, fresh) => ({
+  ...fresh,
+  title,
+  brief,
+  note: [body, html`<p>This dialog now shows all that matches at present. Close it, or confirm again for those items.</p>`],
+});
 
 /** @param {Steering} steering @param {Target} clicked @param {Session} session @returns {Promise<DialogContent>} */
 export async function steeringDialog(steering, clicked, session) {
@@ -123,7 +128,7 @@ export async function steeringDialog(steering, clicked, session) {
   const target = await reloaded(clicked, session);
   const spared = notice("These will be left alone:", leftAlone(plan, route));
   if (!plan.changed && !plan.listed("asleep").length) return nothing([targetFacts(target, session), spared]);
-  const { body, read, followUp } = await steering.prepare(plan, target);
+  const { body, read, finish, followUp } = await steering.prepare(plan, target);
   return {
     title: `${verb} ${nameOf(target, plan.changed)}?`,
     verb: `${route === "edit" ? "Change" : verb} ${plan.changed === 1 ? "the item" : plural(plan.changed, "item")}`,
@@ -131,12 +136,13 @@ export async function steeringDialog(steering, clicked, session) {
     body: html`${targetFacts(target, session, route !== "edit")}${target.filter && keyList(plan.listed("changed"))}${body}${spared}`,
     again,
     run: async (form, write) => {
-      const choice = await read(form);
-      const shown = asShown(plan, target, Object.values(choice.also ?? {}).flat());
-      const counts = await carryOut(write, route, { ...(plan.isListed ? {} : selects), ...shown, ...choice.fields });
-      const report = reportOf(steering, changedText(plan, target, choice, counts), counts);
-      if (counts.stale) return { ...report, verb: "Look again", run: again };
+      const { fields, also = [] } = await read(form);
+      const first = await carryOut(write, route, { ...(plan.isListed ? {} : selects), ...asShown(plan, target, also), ...fields });
+      const counts = (await finish?.(form, write, first)) ?? first;
+      const report = reportOf(steering, changedText(plan, target, plan.changed + also.length, counts), counts);
       // The action has succeeded, whatever becomes of the reads for the next one.
+      const fresh = first.stale ? await again().catch(() => undefined) : undefined;
+      if (fresh?.run) return withFreshForm(report, fresh);
       return (await followUp?.(report, counts).catch(() => undefined)) ?? (report.body ? report : report.title);
     },
   };
