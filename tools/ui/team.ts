@@ -55,7 +55,7 @@ export function teamTests() {
     await button(page, `Dismiss #${third}`).press("Enter");
     await confirm(page, `Dismissed question #${third}`);
     assert.match((await board.answers(third))[0].text, /Go on without an answer/);
-    await see(page, "No question is open");
+    await see(page, "No question of an agent is open");
     assert.equal(await page.locator("[data-question]").count(), 0);
     await titled(page, "Questions");
   });

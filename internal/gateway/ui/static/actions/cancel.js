@@ -77,12 +77,12 @@ export function cancelDialog(target, session) {
       finish: async (form, write, first) => {
         let counts = first;
         for (const [others, wider] of /** @type {const} */ ([
-          ["children", tree],
           ["dependents", needing],
+          ["children", tree],
         ])) {
           if (!form.has(others) || !plan.isListed) continue;
           const shown = wider.listed("dependent", "child");
-          const hasMovedOn = first.stale || counts.children;
+          const hasMovedOn = first.stale || counts.dependents;
           const items = hasMovedOn ? await stillBehind(session, plan, others, shown).catch(restFailed) : shown;
           const more = await cancelEach(write, items, typed(form, "reason"));
           const sum = (/** @type {"held" | "stale"} */ name) => (counts[name] ?? 0) + (more[name] ?? 0);
