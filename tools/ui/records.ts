@@ -192,6 +192,23 @@ export function recordTests() {
     assert.ok(directions.includes("rtl"));
   });
 
+  test("records: giving a text its direction changes none of it", async (t) => {
+    await newBoard("whole-text");
+    const page = await open(t, "whole-text/now");
+    const parts = ["שלום", "one two three ", "\u2028", "\u2029", "\r", "\n", '"', "\\"];
+    const changed = await page.evaluate(async (parts) => {
+      const [{ element }, { render }] = await Promise.all(["direction.js", "third_party/preact.js"].map((file) => import(`/ui/${file}`)));
+      let texts = [""];
+      for (let length = 0; length < 5; length++) texts = texts.flatMap((text) => parts.map((part) => text + part));
+      return texts.filter((text) => {
+        const box = document.createElement("div");
+        render(element("p", null, text), box);
+        return box.textContent !== text;
+      });
+    }, parts);
+    assert.deepEqual(changed.slice(0, 5), []);
+  });
+
   test("records: a link to one row of a long list shows that row", async (t) => {
     const { call } = await newBoard("long-thread");
     await call("transcript", { content: "the opening", desk: "ops" });

@@ -7,7 +7,7 @@ const SCRIPTS = ["Hebrew", "Arabic", "Syriac", "Thaana", "Nko", "Adlam"].map((na
 const RTL = new RegExp(`[${SCRIPTS}]`, "u");
 const BEGINS_RTL = new RegExp(`^\\P{L}*[${SCRIPTS}]`, "u");
 // From the first letter of these scripts to the last, with the punctuation that ends the sentence.
-const RTL_STRETCH = new RegExp(`([${SCRIPTS}](?:.*[${SCRIPTS}])?[\\p{M}.!?]*)`, "u");
+const RTL_STRETCH = new RegExp(`[${SCRIPTS}](?:.*[${SCRIPTS}])?[\\p{M}.!?]*`, "su");
 
 const BEGINS_AS_JSON = /^\s*["{[]/;
 const JSON_STRING = /("(?:[^"\\]|\\.)*")/;
@@ -29,10 +29,11 @@ const rightToLeft = (text) => h("bdi", { dir: "rtl" }, text);
 
 /** A line may also be English, and quote a sentence or single words. @param {string} line */
 function sentence(line) {
-  if (!RTL.test(line)) return line;
+  const found = RTL_STRETCH.exec(line);
+  if (!found) return line;
   if (readsRTL(line)) return rightToLeft(line);
-  const [before, stretch, after] = line.split(RTL_STRETCH);
-  return isMostlyRTL(stretch) ? [before, rightToLeft(stretch), after] : line;
+  const { 0: stretch, index } = found;
+  return isMostlyRTL(stretch) ? [line.slice(0, index), rightToLeft(stretch), line.slice(index + stretch.length)] : line;
 }
 
 /** In JSON only the inside of a string is turned, so that names and values keep their places. @param {string} line */
