@@ -16,7 +16,7 @@ func folded(output string) string {
 			lines = append(lines, line)
 		}
 	}
-	return lead + strings.Join(lines, BetweenLines)
+	return lead + Join(lines)
 }
 
 func wantLine(t *testing.T, output, want string) {
@@ -65,6 +65,14 @@ func TestTheErrorOutweighsWhatIsPrintedAroundIt(t *testing.T) {
 		{"row 17", "Error: Command failed: convert", ""},
 		{"", "TypeError: x is null", "npm error Lifecycle script `build` failed with error:\nnpm error code 1\nnpm error command failed"},
 		{"npm error code E404", "npm error 404 Not Found - GET /left-pad", "npm error 404 Note that you can also install from a folder"},
+		{"", "ERROR: quota exceeded, not retrying", ""},
+		{"", "fatal: gave up after retrying 5 times", ""},
+		{"", "quota exceeded, not retrying", ""},
+		{"", "ERROR: HTTP 503, retrying", ""},
+		{"ERROR: HTTP 503, retrying", "the model is overloaded", "HTTP 503, retrying in 2 s"},
+		{"", "error: this warning is fatal here", "job.py:3: UserWarning: error: cannot flush"},
+		{"", "TypeError: expected str | None, got int", ""},
+		{"row 1 | row 2", "TypeError: expected str | None, got int", "a | b"},
 		{"", "הקובץ report לא נמצא", ""},
 	} {
 		wantLine(t, c.before+"\n"+c.want+"\n"+c.after, c.want)
@@ -73,15 +81,17 @@ func TestTheErrorOutweighsWhatIsPrintedAroundIt(t *testing.T) {
 
 func TestALineKeepsWhatTheWorkerAndTheBoardHaveAdded(t *testing.T) {
 	for reason, want := range map[string]string{
-		"attempt 3 ended: failed: row 1\nno disk":                     "attempt 3 ended: failed: no disk",
-		"attempt 3 ended: failed: " + lead + "no disk | cleaning up":  "attempt 3 ended: failed: " + lead + "no disk",
-		lead + "no disk | cleaning up (with the earlier input a/b@1)": lead + "no disk (with the earlier input a/b@1)",
-		lead + "no disk | stdout: row 1 | row 2":                      lead + "no disk",
-		lead + "a notice | stdout: Error: no disk | row 2":            lead + "Error: no disk",
-		"it ran past its time limit of 5s: HTTP 503 | waiting":        "it ran past its time limit of 5s: HTTP 503",
-		"TypeError: expected int | str":                               "TypeError: expected int | str",
-		lead + "1 | 2":                                                lead + "2",
-		"":                                                            "",
+		"attempt 3 ended: failed: row 1\nno disk":                       "attempt 3 ended: failed: no disk",
+		"attempt 3 ended: failed: " + lead + "no disk | cleaning up":    "attempt 3 ended: failed: " + lead + "no disk",
+		lead + "no disk | cleaning up (with the earlier input a/b@1)":   lead + "no disk (with the earlier input a/b@1)",
+		lead + "no disk | stdout: row 1 | row 2":                        lead + "no disk",
+		lead + "a notice | stdout: Error: no disk | row 2":              lead + "Error: no disk",
+		"the attempt exceeded its time limit of 5s: HTTP 503 | waiting": "the attempt exceeded its time limit of 5s: HTTP 503",
+		"TypeError: expected int | str":                                 "TypeError: expected int | str",
+		"ValueError: time limit of job: expected int | str":             "ValueError: time limit of job: expected int | str",
+		lead + "a | b ¦ | stdout: Error: no disk | row 2":               lead + "Error: no disk",
+		lead + "1 | 2": lead + "2",
+		"":             "",
 	} {
 		if got := Line(reason); got != want {
 			t.Errorf("%q became %q, want %q", reason, got, want)

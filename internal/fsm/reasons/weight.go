@@ -32,6 +32,7 @@ func (s *scale) weigh(line, next string) (string, weight) {
 	text := strings.TrimLeft(strings.TrimSpace(line), "|+ ")
 	lower := strings.ToLower(text)
 	first, _, _ := strings.Cut(text, " ")
+	label := labelOf(text)
 	switch {
 	case isFrame(text):
 		s.inPythonTrace = strings.HasPrefix(text, `File "`)
@@ -46,9 +47,14 @@ func (s *scale) weigh(line, next string) (string, weight) {
 	// Node.js prints the members of an error below its stack.
 	case strings.HasSuffix(text, ","), strings.HasSuffix(text, "{"):
 		return text, noise
-	case isWarning(lower):
+	case label == warningLabel, hasPrefix(lower, "warn", "npm warn"):
 		return text, narration
-	case hasErrorLabel(text), strings.Contains(lower, " panicked at "):
+	// The program has gone on, so this line counts only if nothing later says more.
+	case announcesRetry(lower) && label == errorLabel:
+		return text, statement
+	case announcesRetry(lower):
+		return text, narration
+	case label == errorLabel, strings.Contains(lower, " panicked at "):
 		return text, weighError(lower)
 	case line[0] == ' ', line[0] == '\t', blamesChild(lower):
 		return text, narration
@@ -116,8 +122,16 @@ func isClassName(word string) bool {
 // labelsEnd is how many words into a line its label may stand: behind a date, a time and the program's name.
 const labelsEnd = 5
 
-// hasErrorLabel is true for "fatal: …", "main.c:3:1: error: …", "error[E0308]: …" and a log's "10:00:01 ERROR …".
-func hasErrorLabel(text string) bool {
+type label int
+
+const (
+	noLabel      label = iota
+	warningLabel       // "10:00:01 WARN …", "job.py:3: DeprecationWarning: …"
+	errorLabel         // "fatal: …", "main.c:3:1: error: …", "error[E0308]: …", "10:00:01 ERROR …"
+)
+
+// labelOf returns what a line calls itself. The first label counts, because a message may quote another.
+func labelOf(text string) label {
 	position := 0
 	for word := range strings.FieldsSeq(text) {
 		word = strings.TrimLeft(strings.TrimPrefix(word, "level="), "[")
@@ -125,19 +139,25 @@ func hasErrorLabel(text string) bool {
 		if end := strings.IndexAny(word, ":[]"); end >= 0 {
 			name, isLabel = word[:end], true
 		}
-		if isLabel && isOneOf(strings.ToLower(name), "error", "fatal", "panic", "critical") {
-			return true
+		switch name = strings.ToLower(name); {
+		case isLabel && isOneOf(name, "error", "fatal", "panic", "critical"):
+			return errorLabel
+		case name == "warn", isLabel && strings.HasSuffix(name, "warning"):
+			return warningLabel
 		}
 		position++
 		if position == labelsEnd {
 			break
 		}
 	}
-	return false
+	return noLabel
 }
 
-func isWarning(lower string) bool {
-	return hasPrefix(lower, "warn", "npm warn") || contains(lower, "warning:", " warn ", " warning ", "retrying")
+// announcesRetry is true for "HTTP 503, retrying in 2 s", but not for "not retrying" or "gave up after retrying".
+func announcesRetry(lower string) bool {
+	before, _, found := strings.Cut(lower, "retrying")
+	return found && !contains(before, "gave up", "giving up") &&
+		!hasSuffix(before, "not ", "no longer ", "stopped ", "without ", "after ", "despite ", "while ")
 }
 
 // blamesChild is true for the lines with which make, npm, go run and the like pass on the failure of a program that they ran.
@@ -166,6 +186,10 @@ func isOneOf(word string, words ...string) bool { return slices.Contains(words, 
 
 func hasPrefix(text string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(text, prefix) })
+}
+
+func hasSuffix(text string, suffixes ...string) bool {
+	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(text, suffix) })
 }
 
 func contains(text string, parts ...string) bool {

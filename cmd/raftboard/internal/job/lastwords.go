@@ -63,7 +63,7 @@ func (t *tail) words(mask Mask) string {
 			}
 		}
 	}
-	return strings.Join(lines, reasons.BetweenLines)
+	return reasons.Join(lines)
 }
 
 // addLastWords gives the error of Process.Wait the ends of both streams, because either may hold the cause.
@@ -97,7 +97,7 @@ func errorAndEnd(output string, room int) string {
 	if most := room * 3 / 4; len(named) > most {
 		named = strings.ToValidUTF8(named[:most], "")
 	}
-	named += reasons.BetweenLines
+	named += reasons.Separator(output)
 	return named + lastBytes(output, room-len(named))
 }
 

@@ -4,10 +4,14 @@ import { bytes, visible } from "./format.js";
 import { html, markBadge } from "./widgets.js";
 
 /**
- * Splits the lines of a command's output, which raftboard work joins with bars.
+ * Splits the lines of a command's output, which raftboard work joins with bars. A stream that has bars of its own gets broken bars.
  * @param {string} error
  */
-export const unfolded = (error) => (/the command ended |time limit of /.test(error) ? error.replaceAll(" | ", "\n") : error);
+export function unfolded(error) {
+  if (!/the command ended with|exceeded its time limit of /.test(error)) return error;
+  const streams = error.split(/ \| (?=stdout: )/);
+  return streams.flatMap((stream) => stream.replace(/ ¦$/, "").split(stream.includes(" ¦") ? " ¦ " : " | ")).join("\n");
+}
 
 /** The line that the node has picked from a reason. It sends none if that is the whole reason. @param {{reason?: string, reason_line?: string}} [of] */
 export const reasonLine = (of) => visible(of?.reason_line ?? of?.reason);
