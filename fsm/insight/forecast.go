@@ -21,10 +21,10 @@ const (
 	longestMs                 = 100 * 366 * 24 * 3_600_000 // an estimate stops here, so that it fits into a time.Duration
 )
 
-// These are the values of Forecast.Unknown, which says why a forecast has no TimeLeftMs. If a rule stops the items, it is
-// boardpb.FieldPaused or boardpb.FieldBudget instead.
+// These are the values of Forecast.Unknown, which says why a forecast has no TimeLeftMs.
 const (
 	UnknownEmpty      = "empty"
+	UnknownPaused     = "paused" // by hand or by a spent budget, as HeldBack says
 	UnknownBlocked    = "blocked"
 	UnknownNoProgress = "no_progress"
 )
@@ -142,7 +142,7 @@ func (p *pace) forecast(nowMs int64) Forecast {
 	case f.Left == 0:
 		f.Unknown = UnknownEmpty
 	case bound.stops:
-		f.Unknown, f.Partly = bound.heldBack, bound.partly
+		f.Unknown, f.Partly = UnknownPaused, bound.partly
 		f.Rule, f.HeldBack = bound.rule, bound.heldBack
 	case f.Left == counts.Blocked:
 		f.Unknown = UnknownBlocked

@@ -45,16 +45,18 @@ func decodeEscapes(run string) (text string) {
 // ErrorPreview is the line that stands for an item's last error. Its Text is empty if there is no error.
 func ErrorPreview(l *boardpb.Lease) Preview {
 	if f, failed := lastFailure(l); failed {
-		return endOf(reasons.Line(leaseinfo.WithReplacedInput(l, f.reason)))
+		return reasonPreview(leaseinfo.WithReplacedInput(l, f.reason))
 	}
 	// A running item that gets here has no current failure. board.FailureOf would report one from before the item was retried.
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		return Preview{}
 	}
-	return endOf(reasons.Line(board.FailureOf(l)))
+	return reasonPreview(board.FailureOf(l))
 }
 
-func endOf(text string) Preview {
-	return Preview{Text: strings.ToValidUTF8(text[max(0, len(text)-previewBytes):], ""), Bytes: uint64(len(text)),
-		Truncated: len(text) > previewBytes}
+// reasonPreview is the line that stands for a reason, or the end of that line.
+func reasonPreview(reason string) Preview {
+	line := reasons.Line(reason)
+	text := strings.ToValidUTF8(line[max(0, len(line)-previewBytes):], "")
+	return Preview{Text: text, Bytes: uint64(len(reason)), Truncated: len(text) < len(strings.TrimSpace(reason))}
 }

@@ -18,8 +18,19 @@ func TestAPreviewEndsBetweenLetters(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
-	if got := endOf(strings.Repeat("é", 200) + "!"); got.Text != strings.Repeat("é", 119)+"!" || !got.Truncated {
+	if got := reasonPreview(strings.Repeat("é", 200) + "!"); got.Text != strings.Repeat("é", 119)+"!" || !got.Truncated {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestThePreviewOfAnErrorHasTheSizeOfTheWholeReason(t *testing.T) {
+	for reason, want := range map[string]Preview{
+		strings.Repeat("row\n", 500) + "KeyError: k": {Text: "KeyError: k", Bytes: 2011, Truncated: true},
+		"KeyError: k\n": {Text: "KeyError: k", Bytes: 12},
+	} {
+		if got := reasonPreview(reason); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attempts"
 	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/reasons"
 )
 
 const workersDefault, workersMax = 100, 1000
@@ -148,7 +147,7 @@ func (all workersByName) count(ev *boardpb.Event) {
 func (e *WorkerError) findReason(b *state.Board) {
 	for _, attempt := range b.Lease(e.Key).GetPrevious() {
 		if attempt.Generation == e.generation && attempt.EndedWallMs == e.WallMs {
-			e.Preview = endOf(reasons.Line(leaseinfo.ReasonOf(attempt)))
+			e.Preview = reasonPreview(leaseinfo.ReasonOf(attempt))
 		}
 	}
 }

@@ -80,7 +80,7 @@ func TestAForecastSaysWhatStopsAQueueAndHowMuchOfIt(t *testing.T) {
 		after(`{"pattern":"claims/*","budget":"usd=none/h","rate":{"count":1,"per_ms":3600000}}`, `{"rule":"claims/*","held_back":"rate_limit"}`)
 		after(`{"pattern":"claims/b*","paused":true}`, `{"unknown":"paused","partly":true,"rule":"claims/b*"}`)
 		// The two rules now stop all that is left, and the budget stops most of it.
-		after(`{"pattern":"claims/a*","budget":"usd=0"}`, `{"unknown":"budget","partly":null,"rule":"claims/a*","held_back":"budget"}`)
-		after(`{"pattern":"claims/b*","paused":false}`, `{"unknown":"budget","partly":true}`)
+		after(`{"pattern":"claims/a*","budget":"usd=0"}`, `{"unknown":"paused","partly":null,"rule":"claims/a*","held_back":"budget"}`)
+		after(`{"pattern":"claims/b*","paused":false}`, `{"unknown":"paused","partly":true,"held_back":"budget"}`)
 	})
 }

@@ -88,10 +88,11 @@ function WhyNothingEnds({ counts: { pattern, ready = 0, held = 0, delayed = 0 } 
   return needsWorkers || !awaited.length ? "no progress" : `waits for ${awaited.join(" and ")}`;
 }
 
-/** The words for the reasons why a forecast has no estimate. @type {Record<string, string>} */
-const NO_ESTIMATE = { empty: "nothing left", budget: "budget spent" };
-/** The same if a rule stops only some of the items. @type {Record<string, string>} */
-const PARTLY_STOPPED = { paused: "partly paused", budget: "partly out of budget" };
+/** @param {Forecast} forecast of a queue in which a rule stops items */
+function howStopped({ held_back, partly }) {
+  if (held_back === "budget") return partly ? "partly out of budget" : "budget spent";
+  return partly ? "partly paused" : "paused";
+}
 
 /** @param {{forecast?: Forecast, counts: Queue}} queue */
 export const timeLeft = (queue) => ifLive(forecastText(queue));
@@ -100,7 +101,8 @@ export const timeLeft = (queue) => ifLive(forecastText(queue));
 function forecastText({ forecast, counts }) {
   if (!forecast) return "–";
   if (forecast.unknown === "no_progress") return h(WhyNothingEnds, { counts });
-  if (forecast.unknown) return (forecast.partly ? PARTLY_STOPPED : NO_ESTIMATE)[forecast.unknown] ?? forecast.unknown;
+  if (forecast.unknown === "paused") return howStopped(forecast);
+  if (forecast.unknown) return forecast.unknown === "empty" ? "nothing left" : forecast.unknown;
   return `${forecast.open ? "≥ " : ""}${duration(Math.max(1000, forecast.time_left_ms ?? 0))}`;
 }
 

@@ -1,5 +1,5 @@
 // The screen Workers: what each worker holds, has done and has failed, and the processes behind its name.
-import { duration, number, pace, plural, visible } from "../format.js";
+import { bytes, duration, number, pace, plural, visible } from "../format.js";
 import { mainQueue, useLive, useSession } from "../live.js";
 import { processesOf, processState, processTable } from "../processes.js";
 import { ifNoQueue } from "../queues.js";
@@ -20,7 +20,7 @@ const failed = ({ done, failed }) =>
 /** @param {WorkerRow} worker */
 const lastError = ({ last_error: error }) =>
   error &&
-  html`<span class="clamp">${error.gone ? "The item no longer keeps its text." : html`<bdi>${visible(error.truncated ? `…${error.text}` : error.text)}</bdi>`}</span><small class="clamp line">${age(error.time)} · ${refLink(error.key)}</small>`;
+  html`<span class="clamp">${error.gone ? "The item no longer keeps its text." : html`<bdi>${visible(error.text)}</bdi>`}</span><small class="clamp line">${age(error.time)} · ${refLink(error.key)}${error.truncated && ` · part of ${bytes(error.bytes)}`}</small>`;
 
 /**
  * A worker that was seen lately counts as working, because it holds nothing for a moment between two items.
