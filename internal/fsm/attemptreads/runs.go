@@ -105,7 +105,10 @@ func timesOf(b *state.Board, run state.Pattern, hasAllItems bool) (began, ended 
 // flat one is its pattern. The name "" asks for the first run, and the result "" means that none follows.
 func runAfter(b *state.Board, items state.Pattern, name string, withFlat bool) string {
 	if isAmongFlat := name == "" || strings.HasSuffix(name, "*"); withFlat && isAmongFlat {
-		return cmp.Or(flatRunAfter(b, items, name), nestedRunAfter(b, items, ""))
+		if flat := flatRunAfter(b, items, name); flat != "" {
+			return flat
+		}
+		name = "" // the nested runs follow, from their start
 	}
 	return nestedRunAfter(b, items, name)
 }
