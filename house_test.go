@@ -104,7 +104,7 @@ func mayImport() map[string][]string {
 		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
 		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/steer":                {"fsm/pb", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/internal/budget", "internal/fsm/attempts", "internal/fsm/lineage", "internal/format/budgettext"},
-		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/reasons"},
+		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/question", "internal/fsm/reasons"},
 		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/leaseinfo", "internal/fsm/values"},

@@ -18,7 +18,11 @@ func (b *Board) Get(ctx context.Context, key string, opts ReadOptions) (*wirepb.
 // History reads versions of a key, newest first; limit 0 is 50, at most 500.
 // beforeVersion 0 starts at the newest.
 func (b *Board) History(ctx context.Context, key string, limit uint32, beforeVersion uint64, opts ReadOptions) (*wirepb.HistoryAnswer, Read, error) {
-	q := &wirepb.HistoryQuery{Key: key, Limit: limit, BeforeVersion: beforeVersion}
+	return b.QueryHistory(ctx, &wirepb.HistoryQuery{Key: key, Limit: limit, BeforeVersion: beforeVersion}, opts)
+}
+
+// QueryHistory is History with the whole query, which can also leave out the values.
+func (b *Board) QueryHistory(ctx context.Context, q *wirepb.HistoryQuery, opts ReadOptions) (*wirepb.HistoryAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_History{History: q}})
 	return resp.GetHistory(), at, err
 }

@@ -9,6 +9,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/question"
 )
 
 const (
@@ -43,7 +44,8 @@ func UnservedOf(b *state.Board, pattern string, nowMs int64) (rows []*Unserved, 
 	needsWorker := func(l *boardpb.Lease) bool {
 		isTaken := slices.ContainsFunc(takers, func(t taker) bool { return t.pattern.Match(l.Key) && leaseinfo.IsWorkFor(l, t.name) })
 		isStopped := slices.ContainsFunc(stopped, func(r state.RuleState) bool { return r.Matcher.Match(l.Key) })
-		return !isTaken && !isStopped && !awaitsAnswer(b, l)
+		// No worker takes a question, even one that is withdrawn. Any other item for a person has an assignee.
+		return !isTaken && !isStopped && !l.Question && (l.Assignee == "" || !question.IsOpen(b, l))
 	}
 	for _, space := range b.Schema().Meets(items.pattern) {
 		counts := b.Counts()[space.Number]
@@ -58,18 +60,6 @@ func UnservedOf(b *state.Board, pattern string, nowMs int64) (rows []*Unserved, 
 	})
 	listed := min(len(rows), unservedListed)
 	return rows[:listed], uint64(len(rows) - listed)
-}
-
-// awaitsAnswer tells whether people are shown the item as a question. That includes each assigned item for which a job waits.
-func awaitsAnswer(b *state.Board, l *boardpb.Lease) (isAsked bool) {
-	if l.Question || l.Assignee == "" {
-		return l.Question
-	}
-	b.Asked(l.Key, func(a *boardpb.Awaited) bool {
-		isAsked = a.Item == l.Key
-		return false
-	})
-	return isAsked
 }
 
 // unservedIn groups by assignee the selected ready items of a namespace that pass a test.

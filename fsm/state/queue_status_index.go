@@ -35,8 +35,8 @@ func isTried(l *boardpb.Lease) bool {
 	return Retrying(l) || l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED || leaseinfo.HasManyRounds(l)
 }
 
-// mayNeedPerson is true for an open question, and for an assigned item that was retried, because a job may have asked with that.
-func mayNeedPerson(l *boardpb.Lease) bool {
+// MayNeedPerson is true for an open question, and for an assigned item that was retried, because a job may have asked with that.
+func MayNeedPerson(l *boardpb.Lease) bool {
 	isAssignedAgain := l.GetAssignee() != "" && l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED
 	return (l.GetQuestion() || isAssignedAgain) && isReady(l)
 }
@@ -62,7 +62,7 @@ func (x *statusIndex) add(l *boardpb.Lease, stored *packed) {
 		x[diskSlot].items.Set(stored.key(), stored)
 		x[diskSlot].published = nil
 	}
-	if mayNeedPerson(l) {
+	if MayNeedPerson(l) {
 		x[questionSlot].items.Set(stored.key(), stored)
 		x[questionSlot].published = nil
 	}
@@ -81,7 +81,7 @@ func (x *statusIndex) remove(l *boardpb.Lease) {
 		x[diskSlot].items.Delete(l.Key)
 		x[diskSlot].published = nil
 	}
-	if mayNeedPerson(l) {
+	if MayNeedPerson(l) {
 		x[questionSlot].items.Delete(l.Key)
 		x[questionSlot].published = nil
 	}

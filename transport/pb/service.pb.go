@@ -1458,8 +1458,9 @@ func (x *GetQuery) GetKey() string {
 type HistoryQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"` // 50, at most 500
 	BeforeVersion uint64                 `protobuf:"varint,3,opt,name=before_version,json=beforeVersion,proto3" json:"before_version,omitempty"`
+	WithoutValues bool                   `protobuf:"varint,4,opt,name=without_values,json=withoutValues,proto3" json:"without_values,omitempty"` // the caller is then not recorded as a reader of the versions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1513,6 +1514,13 @@ func (x *HistoryQuery) GetBeforeVersion() uint64 {
 		return x.BeforeVersion
 	}
 	return 0
+}
+
+func (x *HistoryQuery) GetWithoutValues() bool {
+	if x != nil {
+		return x.WithoutValues
+	}
+	return false
 }
 
 type ListQuery struct {
@@ -3922,11 +3930,11 @@ type Forecast struct {
 	Left          uint64                 `protobuf:"varint,2,opt,name=left,proto3" json:"left,omitempty"`                                 // ready, delayed, blocked and held items
 	PerSecond     float64                `protobuf:"fixed64,3,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"`     // items that were done or parked lately
 	TimeLeftMs    int64                  `protobuf:"varint,4,opt,name=time_left_ms,json=timeLeftMs,proto3" json:"time_left_ms,omitempty"` // 0 if unknown is set
-	Unknown       string                 `protobuf:"bytes,5,opt,name=unknown,proto3" json:"unknown,omitempty"`                            // why there is no estimate: empty, paused, budget (it is spent), blocked or no_progress
+	Unknown       string                 `protobuf:"bytes,5,opt,name=unknown,proto3" json:"unknown,omitempty"`                            // why there is no estimate: empty, paused (also by a spent budget), blocked or no_progress
 	Rule          string                 `protobuf:"bytes,6,opt,name=rule,proto3" json:"rule,omitempty"`                                  // the rule that stops the items, or whose limit decides the time
 	Open          bool                   `protobuf:"varint,7,opt,name=open,proto3" json:"open,omitempty"`                                 // a rule says that more items are coming
 	HeldBack      string                 `protobuf:"bytes,8,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`          // what in that rule does so: paused, budget or rate_limit
-	Partly        bool                   `protobuf:"varint,9,opt,name=partly,proto3" json:"partly,omitempty"`                             // with the unknown paused or budget: no rule stops some of the items that wait
+	Partly        bool                   `protobuf:"varint,9,opt,name=partly,proto3" json:"partly,omitempty"`                             // with the unknown paused: no rule stops some of the items that wait
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6223,6 +6231,7 @@ type HistoryAnswer struct {
 	HasMore       bool                   `protobuf:"varint,2,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
 	OldestVersion uint64                 `protobuf:"varint,3,opt,name=oldest_version,json=oldestVersion,proto3" json:"oldest_version,omitempty"`
 	Marks         []*pb.Mark             `protobuf:"bytes,4,rep,name=marks,proto3" json:"marks,omitempty"`
+	ValueBytes    []uint64               `protobuf:"varint,5,rep,packed,name=value_bytes,json=valueBytes,proto3" json:"value_bytes,omitempty"` // with without_values: the size of the value of each entry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6281,6 +6290,13 @@ func (x *HistoryAnswer) GetOldestVersion() uint64 {
 func (x *HistoryAnswer) GetMarks() []*pb.Mark {
 	if x != nil {
 		return x.Marks
+	}
+	return nil
+}
+
+func (x *HistoryAnswer) GetValueBytes() []uint64 {
+	if x != nil {
+		return x.ValueBytes
 	}
 	return nil
 }
@@ -14043,11 +14059,12 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04tree\x18\xab\x01 \x01(\v2\x17.raftboard.v1.TreeQueryH\x00R\x04treeB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\"\x84\x01\n" +
 	"\fHistoryQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12%\n" +
-	"\x0ebefore_version\x18\x03 \x01(\x04R\rbeforeVersion\"\xa3\x01\n" +
+	"\x0ebefore_version\x18\x03 \x01(\x04R\rbeforeVersion\x12%\n" +
+	"\x0ewithout_values\x18\x04 \x01(\bR\rwithoutValues\"\xa3\x01\n" +
 	"\tListQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
@@ -14420,12 +14437,14 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04mode\x18\x04 \x01(\x0e2\x18.raftboard.board.v1.ModeR\x04mode\x12,\n" +
 	"\x04mark\x18\x05 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\x12?\n" +
 	"\vinput_notes\x18\x06 \x01(\v2\x1e.raftboard.board.v1.InputNotesR\n" +
-	"inputNotes\"\xb6\x01\n" +
+	"inputNotes\"\xd7\x01\n" +
 	"\rHistoryAnswer\x123\n" +
 	"\aentries\x18\x01 \x03(\v2\x19.raftboard.board.v1.EntryR\aentries\x12\x19\n" +
 	"\bhas_more\x18\x02 \x01(\bR\ahasMore\x12%\n" +
 	"\x0eoldest_version\x18\x03 \x01(\x04R\roldestVersion\x12.\n" +
-	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\"\xec\x02\n" +
+	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\x12\x1f\n" +
+	"\vvalue_bytes\x18\x05 \x03(\x04R\n" +
+	"valueBytes\"\xec\x02\n" +
 	"\bListItem\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x16\n" +

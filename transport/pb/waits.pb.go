@@ -31,7 +31,7 @@ const (
 	WaitsQuery_LIST_ITEMS       WaitsQuery_List = 1 // the wait of key with this name, and its items by key
 	WaitsQuery_LIST_CHILDREN    WaitsQuery_List = 2 // the children of key
 	WaitsQuery_LIST_LEFT        WaitsQuery_List = 3 // the unfinished items that cancelled items of the pattern in key have as children or waited for
-	WaitsQuery_LIST_ASKED       WaitsQuery_List = 4 // the ready items with an assignee for which a job waits now; key is not used
+	WaitsQuery_LIST_ASKED       WaitsQuery_List = 4 // the ready items with an assignee for which a job waits now, but see all; key is not used
 )
 
 // Enum value maps for WaitsQuery_List.
@@ -90,6 +90,7 @@ type WaitsQuery struct {
 	Limit         uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`           // at most 1,000, which is the default. A page also ends at 1 MiB
 	WithoutValues bool                   `protobuf:"varint,7,opt,name=without_values,json=withoutValues,proto3" json:"without_values,omitempty"`
 	WithoutDone   bool                   `protobuf:"varint,8,opt,name=without_done,json=withoutDone,proto3" json:"without_done,omitempty"` // leave out the items that are done
+	All           bool                   `protobuf:"varint,9,opt,name=all,proto3" json:"all,omitempty"`                                    // with LIST_ASKED: also the open questions for which no job waits now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -176,6 +177,13 @@ func (x *WaitsQuery) GetWithoutValues() bool {
 func (x *WaitsQuery) GetWithoutDone() bool {
 	if x != nil {
 		return x.WithoutDone
+	}
+	return false
+}
+
+func (x *WaitsQuery) GetAll() bool {
+	if x != nil {
+		return x.All
 	}
 	return false
 }
@@ -347,6 +355,8 @@ type AwaitedRow struct {
 	InputRef      string           `protobuf:"bytes,15,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`        // an answer to this version is refused once the question has changed
 	Question      bool             `protobuf:"varint,16,opt,name=question,proto3" json:"question,omitempty"`                       // no worker takes it
 	InputFiles    uint32           `protobuf:"varint,17,opt,name=input_files,json=inputFiles,proto3" json:"input_files,omitempty"` // how many attachments input_ref has
+	Unawaited     bool             `protobuf:"varint,18,opt,name=unawaited,proto3" json:"unawaited,omitempty"`                     // only all lists this question, because no job waits for it now
+	Note          string           `protobuf:"bytes,19,opt,name=note,proto3" json:"note,omitempty"`                                // with unawaited: why no job is going to use an answer. Empty if a job or an item still may
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -500,11 +510,25 @@ func (x *AwaitedRow) GetInputFiles() uint32 {
 	return 0
 }
 
+func (x *AwaitedRow) GetUnawaited() bool {
+	if x != nil {
+		return x.Unawaited
+	}
+	return false
+}
+
+func (x *AwaitedRow) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
 var File_transport_pb_waits_proto protoreflect.FileDescriptor
 
 const file_transport_pb_waits_proto_rawDesc = "" +
 	"\n" +
-	"\x18transport/pb/waits.proto\x12\fraftboard.v1\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/board.proto\x1a\x12fsm/pb/waits.proto\"\xdb\x02\n" +
+	"\x18transport/pb/waits.proto\x12\fraftboard.v1\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/board.proto\x1a\x12fsm/pb/waits.proto\"\xed\x02\n" +
 	"\n" +
 	"WaitsQuery\x121\n" +
 	"\x04list\x18\x01 \x01(\x0e2\x1d.raftboard.v1.WaitsQuery.ListR\x04list\x12\x10\n" +
@@ -516,7 +540,8 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\x05after\x18\x05 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\rR\x05limit\x12%\n" +
 	"\x0ewithout_values\x18\a \x01(\bR\rwithoutValues\x12!\n" +
-	"\fwithout_done\x18\b \x01(\bR\vwithoutDone\"^\n" +
+	"\fwithout_done\x18\b \x01(\bR\vwithoutDone\x12\x10\n" +
+	"\x03all\x18\t \x01(\bR\x03all\"^\n" +
 	"\x04List\x12\x14\n" +
 	"\x10LIST_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -539,7 +564,7 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\x04wait\x18\x01 \x01(\v2\x1b.raftboard.board.v1.JobWaitR\x04wait\x12\x1c\n" +
 	"\n" +
 	"ends_in_ms\x18\x02 \x01(\x03R\bendsInMs\x12\x18\n" +
-	"\afailure\x18\x03 \x01(\tR\afailure\"\x92\x04\n" +
+	"\afailure\x18\x03 \x01(\tR\afailure\"\xc4\x04\n" +
 	"\n" +
 	"AwaitedRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
@@ -564,7 +589,9 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\tinput_ref\x18\x0f \x01(\tR\binputRef\x12\x1a\n" +
 	"\bquestion\x18\x10 \x01(\bR\bquestion\x12\x1f\n" +
 	"\vinput_files\x18\x11 \x01(\rR\n" +
-	"inputFilesB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"inputFiles\x12\x1c\n" +
+	"\tunawaited\x18\x12 \x01(\bR\tunawaited\x12\x12\n" +
+	"\x04note\x18\x13 \x01(\tR\x04noteB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_waits_proto_rawDescOnce sync.Once

@@ -488,6 +488,15 @@ def test_an_answer_does_not_approve_a_question_that_has_changed(board, connect):
         connect(name="ann").answer("claims/q", True)
 
 
+def test_a_question_that_no_job_waits_for_is_listed_only_on_request(board):
+    with suspending(board) as lease:
+        board.post("claims/q", "Pay?", ask="ann")
+        lease.sleep("nap", 3600)
+    assert list(board.asked()) == []
+    (row,) = board.asked(all=True)
+    assert (row.key, row.parent, row.unawaited, row.note) == ("claims/q", PARENT, True, "")
+
+
 def test_the_order_of_members_and_lists_makes_no_other_child(board):
     def job(lease):
         order = orders.pop()

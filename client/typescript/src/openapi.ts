@@ -130,6 +130,7 @@ export type AwaitedItem = {
   input_files?: number;
   input_ref?: string;
   mark?: MarkedRef;
+  note?: string;
   parent?: string;
   posted?: string;
   question?: boolean;
@@ -137,6 +138,7 @@ export type AwaitedItem = {
   reason_line?: string;
   result?: unknown;
   result_ref?: string;
+  unawaited?: boolean;
   unreadable?: string;
 };
 

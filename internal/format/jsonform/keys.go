@@ -33,10 +33,17 @@ func Get(answer *wirepb.GetAnswer, now int64, withValue bool) Object {
 func History(rev uint64, answer *wirepb.HistoryAnswer, since uint64) Object {
 	var versions []Object
 	marks := MarksByRef(answer.GetMarks())
-	for _, e := range answer.GetEntries() {
-		if e.GetRev() > since {
-			versions = append(versions, MarkedEntry(e, MarkOf(marks, e)))
+	for i, e := range answer.GetEntries() {
+		if e.GetRev() <= since {
+			continue
 		}
+		withValue, bytes := len(answer.ValueBytes) == 0, len(e.GetValue())
+		if !withValue {
+			bytes = int(answer.ValueBytes[i])
+		}
+		version := entryOfSize(e, withValue, bytes)
+		AddMark(&version, MarkOf(marks, e))
+		versions = append(versions, version)
 	}
 	return Obj("rev", rev, "versions", versions, "has_more", answer.GetHasMore(),
 		"oldest_version", answer.GetOldestVersion())

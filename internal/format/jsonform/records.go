@@ -11,12 +11,16 @@ import (
 
 // Entry is one version of a key.
 func Entry(e *boardpb.Entry, withValue bool) Object {
+	return entryOfSize(e, withValue, len(e.GetValue()))
+}
+
+func entryOfSize(e *boardpb.Entry, withValue bool, bytes int) Object {
 	o := Obj("key", e.GetKey(), "version", e.GetVersion(), "rev", e.GetRev())
 	o.AddSet("deleted", e.GetDeleted())
 	if withValue && !e.GetDeleted() {
 		o.Add("value", Raw(e.GetValue()))
 	}
-	o.Add("bytes", len(e.GetValue()))
+	o.Add("bytes", bytes)
 	o.Add("author", e.GetAuthor())
 	o.AddSet("acting_for", e.GetActingFor())
 	o.AddSet("loop", e.GetLoop())

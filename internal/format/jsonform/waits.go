@@ -23,6 +23,8 @@ func AwaitedRow(row *wirepb.AwaitedRow) Object {
 	o.AddSet("mark", markObject(row.ResultMark))
 	o.AddSet("child", row.Child)
 	o.AddSet("question", row.Question)
+	o.AddSet("unawaited", row.Unawaited)
+	o.AddSet("note", row.Note)
 	o.AddSet("posted", Time(row.PostedWallMs))
 	return o
 }

@@ -9,11 +9,22 @@ import (
 	"raftboard/fsm/state"
 )
 
-// Open yields the items that a person is to answer, by key and behind the key after. Each comes once, in the form of a job's
-// record of it. That record's Key, the job, is empty if the item has none.
+// Awaited yields the ready items with an assignee that a job is waiting for now, by key and behind the key after. Each comes
+// once, in the form of a job's record of it.
+func Awaited(b *state.Board, after string) iter.Seq[*boardpb.Awaited] {
+	return func(yield func(*boardpb.Awaited) bool) {
+		for a := nextAwaited(b, after); a != nil; a = nextAwaited(b, a.Item) {
+			if !yield(a) {
+				return
+			}
+		}
+	}
+}
+
+// Open is Awaited for all items that a person is to answer. A record's Key, the job, is empty if the item has none.
 //
-// Two indexes have them, which this merges: the assigned items that a job is waiting for now, and the questions as such. A
-// question needs an answer even if no job is waiting: it may have been retried, or other items may need it.
+// It merges in the questions as such, which have an index of their own. A question needs an answer even if no job is waiting:
+// it may have been retried, or other items may need it.
 func Open(b *state.Board, after string) iter.Seq[*boardpb.Awaited] {
 	return func(yield func(*boardpb.Awaited) bool) {
 		awaited, other := nextAwaited(b, after), nextQuestion(b, after)
@@ -35,6 +46,20 @@ func Open(b *state.Board, after string) iter.Seq[*boardpb.Awaited] {
 	}
 }
 
+// IsOpen tells whether Open yields a ready item.
+func IsOpen(b *state.Board, l *boardpb.Lease) bool {
+	return IsAwaited(b, l) || state.MayNeedPerson(l) && needsPerson(l, jobOf(b, l.Key))
+}
+
+// IsAwaited tells whether Awaited yields a ready item.
+func IsAwaited(b *state.Board, l *boardpb.Lease) (isAwaited bool) {
+	b.Asked(l.Key, func(a *boardpb.Awaited) bool {
+		isAwaited = a.Item == l.Key
+		return false
+	})
+	return isAwaited
+}
+
 func nextAwaited(b *state.Board, after string) (next *boardpb.Awaited) {
 	// Each entry of the index begins with an item's key and a NUL, so this start lies past all entries of the item after.
 	b.Asked(after+"\x01", func(a *boardpb.Awaited) bool {
@@ -48,17 +73,21 @@ func nextAwaited(b *state.Board, after string) (next *boardpb.Awaited) {
 
 func nextQuestion(b *state.Board, after string) (next *boardpb.Awaited) {
 	b.OpenQuestions(after+"\x00", func(key string, l *boardpb.Lease) bool {
-		job := jobOf(b, key)
-		isWorkersItem := !l.Question && job == nil
-		// Whoever cancels a job withdraws its questions with it, until somebody retries either.
-		wasRetried := l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED
-		isWithdrawn := job.GetCancelled() && !wasRetried && l.Dependents == 0
-		if !isWorkersItem && !isWithdrawn {
+		if job := jobOf(b, key); needsPerson(l, job) {
 			next = &boardpb.Awaited{Key: job.GetKey(), Item: strings.Clone(key), Assignee: strings.Clone(cmp.Or(l.FirstAssignee, l.Assignee))}
 		}
 		return next == nil
 	})
 	return next
+}
+
+// needsPerson decides about an item that state.MayNeedPerson has let through. Its job may be nil.
+func needsPerson(l, job *boardpb.Lease) bool {
+	isWorkersItem := !l.Question && job == nil
+	// Whoever cancels a job withdraws its questions with it, until somebody retries either.
+	wasRetried := l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED
+	isWithdrawn := job.GetCancelled() && !wasRetried && l.Dependents == 0
+	return !isWorkersItem && !isWithdrawn
 }
 
 // jobOf returns a job that has posted an item or has had a wait for it, or nil. It prefers one that is not cancelled.

@@ -47,6 +47,22 @@ func TestAProgramThatIsNoWorkerServesAQueueWhileItTakesItems(t *testing.T) {
 	})
 }
 
+func TestAnItemThatIsAskedAgainIsListedOnlyOnRequestAndNeedsNoWorker(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.post("job")
+		held := c.call(200, "POST /claims", `{"key":"claims/job"}`)
+		c.call(200, "POST /items?lease="+held.text("lease"), `{"key":"claims/task","value":1,"for":"ann","child":true}`)
+		c.call(202, held.leaseRoute("wait"), `{"name":"w","keys":["claims/task"]}`)
+		c.call(200, "GET /asked?all=true", "").want(`{"items":[{"key":"claims/task","unawaited":null}]}`)
+		c.call(200, "POST /items/answer", `{"key":"claims/task@1","value":1}`, "Raftboard-As: ann")
+		c.call(200, "POST /items/retry", `{"key":"claims/task","status":"done"}`)
+		c.call(200, "GET /asked", "").want(`{"items":[]}`)
+		c.call(200, "GET /asked?all=true", "").want(`{"items":[{"key":"claims/task","unawaited":true}]}`)
+		c.call(200, getUnserved+"&pattern=claims/t*", "").want(`{"unserved":null}`)
+	})
+}
+
 func TestAnAnswerCountsTheUnservedGroupsThatItLeavesOut(t *testing.T) {
 	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {

@@ -9,6 +9,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	wirepb "raftboard/transport/pb"
 )
 
 const (
@@ -98,11 +99,13 @@ type historyInput struct {
 	Key           string `path:"key" doc:"A key, a shared file such as file:f-3, or a phase such as phase:draft."`
 	Limit         uint32 `query:"limit" doc:"The default is 50, and a page holds at most 500."`
 	BeforeVersion uint64 `query:"before_version" doc:"The last version of the previous page."`
+	Values        *bool  `query:"values" doc:"With false, the versions come without their values, and you are not recorded as their reader."`
 	readingPast
 }
 
 func getHistory(q *request, in *historyInput) (jsonform.Object, error) {
-	got, read, err := q.board.History(q.ctx, in.Key, in.Limit, in.BeforeVersion, q.pastOptions(in.readingPast))
+	query := &wirepb.HistoryQuery{Key: in.Key, Limit: in.Limit, BeforeVersion: in.BeforeVersion, WithoutValues: isFalse(in.Values)}
+	got, read, err := q.board.QueryHistory(q.ctx, query, q.pastOptions(in.readingPast))
 	if err != nil {
 		return nil, err
 	}

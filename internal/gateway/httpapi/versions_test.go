@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"fmt"
 	"testing"
+	"time"
 )
 
 func TestEachVersionOfAFileCanBeReadAlsoAfterItsDeletion(t *testing.T) {
@@ -38,5 +39,19 @@ func TestAVersionOfAPhaseIsReadAsItWasOrNotAtAll(t *testing.T) {
 		c.call(404, "GET /keys/phase:draft@1", "")
 		c.call(200, "GET /history/phase:draft?limit=1", "").want(`{"versions":[{"version":101}],"has_more":true,"oldest_version":2}`)
 		c.call(404, "GET /history/phase:other", "")
+	})
+}
+
+func TestListingVersionsWithoutValuesMakesNobodyTheirReader(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "PUT /keys/draft", `"one"`)
+		c.call(200, "POST /memory", `{"command":"create","path":"/shared_memory/a.md","file_text":"one"}`, "Raftboard-As: eve", "Raftboard-Agent: eve")
+		for _, name := range []string{"draft", "file:f-1"} {
+			c.call(200, "GET /history/"+name+"?values=false", "", "Raftboard-As: ann").want(`{"versions":[{"version":1,"value":null,"bytes":5}]}`)
+			c.call(200, "GET /history/"+name, "", "Raftboard-As: bob").want(`{"versions":[{"value":"one"}]}`)
+			time.Sleep(time.Minute) // on the test's own clock, until the node has stored the reads
+			c.call(200, "GET /readers?ref="+name+"@1", "").want(`{"readers":[{"principal":"bob"}]}`)
+		}
 	})
 }

@@ -28,14 +28,14 @@ func waitRoutes() group {
 			handler: handle(getClaimWait), answer: "key wait:JobWait" + items},
 		{method: "GET", path: onBoard + "/waits/{key...}", id: "getWaits", summary: "Read the waits, parents or children of any item",
 			handler: handle(getWaits), answer: "key waits:[JobWait] parents:[string]" + items},
-		{method: "GET", path: onBoard + "/asked", id: "listAsked", summary: "List the open questions, and the assigned items for which a job waits",
+		{method: "GET", path: onBoard + "/asked", id: "listAsked", summary: "List the questions and other assigned items for which a job waits",
 			handler: handle(listAsked), answer: items},
 		{method: "POST", path: onBoard + "/items/answer", id: "answerItem", summary: "Complete an item that is assigned to you; a message says if no job is going to use the answer",
 			handler: handle(answerItem), answer: "Result"},
 	}, shapes: shapes{
 		"JobWait": "name state sleep?:bool any?:bool patterns?:[string] pending:int done:int failed:int since:time ends_in_ms?:int failure?",
 		"AwaitedItem": `key status parent? input?:any input_ref? input_files?:int result?:any result_ref? by? for? reason? reason_line? unreadable? attachments?:[Attachment]
-			mark?:MarkedRef child?:bool question?:bool posted?:time`,
+			mark?:MarkedRef child?:bool question?:bool unawaited?:bool note? posted?:time`,
 	}}
 }
 
@@ -170,9 +170,10 @@ func getWaits(q *request, in *struct {
 
 func listAsked(q *request, in *struct {
 	Values *bool `query:"values" doc:"With false, the items come without their inputs."`
+	All    bool  `query:"all" doc:"Also list the open questions for which no job waits now. They are unawaited, and have a note if no job is going to use an answer."`
 	awaitedPage
 }) (jsonform.Object, error) {
-	query := &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, After: in.After, Limit: in.Limit, WithoutValues: isFalse(in.Values)}
+	query := &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, All: in.All, After: in.After, Limit: in.Limit, WithoutValues: isFalse(in.Values)}
 	page, _, err := q.board.Waits(q.ctx, query, client.ReadOptions{})
 	return jsonform.Asked(page), err
 }

@@ -249,9 +249,7 @@ func get(b *state.Board, q *wirepb.GetQuery, answer *wirepb.ReadResponse) *board
 
 func history(b *state.Board, q *wirepb.HistoryQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	entries, more, oldest, refused := board.History(b, q.Key, q.Limit, q.BeforeVersion)
-	answer.Answer = &wirepb.ReadResponse_History{History: &wirepb.HistoryAnswer{
-		Entries: entries, HasMore: more, OldestVersion: oldest, Marks: board.Marks(b, entries...),
-	}}
+	answer.Answer = historyAnswer(b, q, &board.VersionPage{Entries: entries, More: more, Oldest: oldest})
 	return refused
 }
 

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
@@ -30,10 +32,21 @@ func historyOfFileOrPhase(b *state.Board, actor *boardpb.Actor, ref state.Ref, q
 	if refused != nil {
 		return refused
 	}
-	answer.Answer = &wirepb.ReadResponse_History{History: &wirepb.HistoryAnswer{
-		Entries: page.Entries, HasMore: page.More, OldestVersion: page.Oldest, Marks: board.Marks(b, page.Entries...),
-	}}
+	answer.Answer = historyAnswer(b, q, page)
 	return nil
+}
+
+func historyAnswer(b *state.Board, q *wirepb.HistoryQuery, page *board.VersionPage) *wirepb.ReadResponse_History {
+	out := &wirepb.HistoryAnswer{Entries: page.Entries, HasMore: page.More, OldestVersion: page.Oldest, Marks: board.Marks(b, page.Entries...)}
+	if q.WithoutValues {
+		out.Entries = nil
+		for _, e := range page.Entries {
+			header := proto.CloneOf(e) // the board may share e with other readers
+			header.Value = nil
+			out.Entries, out.ValueBytes = append(out.Entries, header), append(out.ValueBytes, uint64(len(e.Value)))
+		}
+	}
+	return &wirepb.ReadResponse_History{History: out}
 }
 
 func versionsOf(b *state.Board, actor *boardpb.Actor, ref state.Ref, q *wirepb.HistoryQuery) (*board.VersionPage, *boardpb.Result) {

@@ -92,7 +92,11 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 }
 
 func (p *waitsPage) listAsked() {
-	for a := range question.Open(p.board, p.query.After) {
+	list := question.Awaited
+	if p.query.All {
+		list = question.Open
+	}
+	for a := range list(p.board, p.query.After) {
 		if !p.addItem(a, itemAsItIsNow) {
 			return
 		}
@@ -186,6 +190,9 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 	}
 	l := b.Lease(a.Item)
 	row.Question = l.GetQuestion()
+	if p.query.List == wirepb.WaitsQuery_LIST_ASKED && !question.IsAwaited(b, l) {
+		row.Unawaited, row.Note = true, question.WhyUnawaited(b, l).GetMessage()
+	}
 	switch {
 	// The statuses from MISSING on (missing, removed, wrong person) exist only in the wait's record, so they always come from
 	// there.
@@ -199,8 +206,6 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 		row.Status, row.By, row.ResultRef = "done", l.Owner, l.ResultRef
 	case marktext.Standing(l) != "":
 		row.Status, row.Reason = marktext.Standing(l), marktext.Cause(board.WithinScope(b, l))
-	case p.query.List == wirepb.WaitsQuery_LIST_ASKED:
-		row.Status, row.Reason = l.Status().Word(), question.WhyUnawaited(b, l).GetMessage()
 	default:
 		row.Status, row.Reason = l.Status().Word(), board.FailureOf(l)
 	}

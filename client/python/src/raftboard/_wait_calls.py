@@ -27,9 +27,12 @@ class JobWaitCalls(Client):
         async for row in self._rows(get(f"waits/{key}", children=True, values=values), "items"):
             yield Awaited.parse(row)
 
-    async def asked(self) -> AsyncIterator[Awaited]:
-        """Iterate over the open questions. Each is an item whose `assignee` must answer its `input`."""
-        async for row in self._rows(get("asked"), "items"):
+    async def asked(self, *, all: bool = False) -> AsyncIterator[Awaited]:
+        """Iterate over the questions that a job waits for. Each is an item whose `assignee` must answer its `input`.
+
+        `all` adds the other open questions, such as those whose job has timed out or is parked. They are `unawaited`.
+        """
+        async for row in self._rows(get("asked", all=all or None), "items"):
             yield Awaited.parse(row)
 
     async def answer(self, key: str | Awaited | Result, value: Any, *, idempotency_key: str | None = None) -> Result:

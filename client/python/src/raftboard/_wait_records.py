@@ -55,6 +55,7 @@ class Awaited(Record):
 
     After a wait, `status` is done, parked, cancelled, timed_out, missing, removed, invalidated or wrong_person.
     `reason` says why it is not done, and `unreadable` why you cannot have its result.
+    A question is `unawaited` if no job waits for it now. It then has a `note` if no job is going to use an answer.
     """
 
     key: str
@@ -69,6 +70,8 @@ class Awaited(Record):
     unreadable: str = ""
     child: bool = False
     question: bool = False
+    unawaited: bool = False
+    note: str = ""
 
     @property
     def assignee(self) -> str:

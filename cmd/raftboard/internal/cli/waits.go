@@ -29,7 +29,7 @@ func (rem *Remote) AllWaits(ctx context.Context, b *client.Board, q *wirepb.Wait
 
 // AskedText says whose answer the jobs or the questions of a pattern wait for, or is "". It is only a remark, so it reads one page and ignores an error.
 func (con *Console) AskedText(ctx context.Context, b *client.Board, pattern string) string {
-	page, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, WithoutValues: true}, client.ReadOptions{})
+	page, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, All: true, WithoutValues: true}, client.ReadOptions{})
 	rows := slices.DeleteFunc(page.GetItems(), func(row *wirepb.AwaitedRow) bool {
 		return !keyset.Match(pattern, row.Key) && !keyset.Match(pattern, cmp.Or(row.Parent, row.Key))
 	})
@@ -38,7 +38,7 @@ func (con *Console) AskedText(ctx context.Context, b *client.Board, pattern stri
 	}
 	first := rows[0]
 	waiting := first.Parent
-	if waiting == "" || first.Reason != "" { // no job is waiting for this one
+	if waiting == "" || first.Unawaited {
 		waiting = first.Key
 	}
 	text := con.Hint("waiting: $item needs an answer from $name, who gives it with: {answer $key}", waiting, first.Assignee, cmp.Or(first.InputRef, first.Key))

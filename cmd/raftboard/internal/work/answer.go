@@ -95,7 +95,7 @@ func (a *app) readAnswer(value cli.ValueFlags, args []string) ([]byte, error) {
 }
 
 func (a *app) listAsked(ctx context.Context, b *client.Board) error {
-	all, err := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED})
+	all, err := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, All: true})
 	if err != nil {
 		return err
 	}
@@ -108,8 +108,8 @@ func (a *app) listAsked(ctx context.Context, b *client.Board) error {
 		ref := cmp.Or(row.InputRef, row.Key)
 		view.Table.Row(ref, row.Assignee, row.Parent, render.Time(row.PostedWallMs), question)
 		view.Names = append(view.Names, ref)
-		if row.Reason != "" && !a.console.Out.Machine() {
-			defer a.console.Warn("note on %s: %s", ref, render.Safe(row.Reason))
+		if row.Note != "" && !a.console.Out.Machine() {
+			defer a.console.Warn("note on %s: %s", ref, render.Safe(row.Note))
 		}
 	}
 	view.SetList(jsonform.Asked(all), "items")

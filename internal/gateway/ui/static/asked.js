@@ -45,7 +45,7 @@ const isMine = (row, session) => !isAuthenticated(session) || row.for === sessio
 async function loadAsks(get, me, previous) {
   if (previous && performance.now() < previous.restsUntil) return previous;
   /** @type {AwaitedRow[]} */
-  const all = await allPages(get, "asked", "items", { values: "false" });
+  const all = await allPages(get, "asked", "items", { all: true, values: "false" });
   const distinct = [...new Map(all.map((row) => [row.key, row])).values()]; // several jobs may wait for one answer
   const rows = all.length ? await withoutThoseOfWorkers(get, distinct, me) : [];
   rows.sort((a, b) => Date.parse(a.posted ?? "") - Date.parse(b.posted ?? ""));
@@ -63,10 +63,13 @@ export function useAsks(session) {
   });
 }
 
-/** `reason` says why no job is going to use an answer. @param {AwaitedRow} row */
-function whoWaits({ parent, reason }) {
-  if (reason) return html`<p class="notice warn"><span>You can answer, but ${visible(reason)}.</span>${parent && itemsLink(parent)}</p>`;
-  return parent && html`<small>${itemsLink(parent)} waits for the answer.</small>`;
+/** `note` says why no job is going to use an answer. @param {AwaitedRow} row */
+function whoWaits({ parent, unawaited, note }) {
+  if (note) return html`<p class="notice warn"><span>You can answer, but ${visible(note)}.</span>${parent && itemsLink(parent)}</p>`;
+  return (
+    parent &&
+    html`<small>${itemsLink(parent)} ${unawaited ? "has asked this, but is not waiting for the answer now." : "waits for the answer."}</small>`
+  );
 }
 
 /** @param {{row: AwaitedRow}} props */
@@ -100,6 +103,6 @@ export function firstAsks({ mine, others }) {
   return [askList(mine.slice(0, SHOWN_ON_NOW)), links.some(Boolean) && html`<footer>${links}</footer>`];
 }
 
-/** Returns the item itself if it is a question, and the first questions that its job waits for. @param {string} key @param {Asks} [asks] */
+/** Returns the item itself if it is a question, and the first questions of its job. @param {string} key @param {Asks} [asks] */
 export const asksOf = (key, asks) =>
   [...(asks?.mine ?? []), ...(asks?.others ?? [])].filter((row) => row.key === key || row.parent === key).slice(0, SHOWN_ON_NOW);

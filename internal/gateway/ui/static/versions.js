@@ -41,7 +41,7 @@ export function OneVersion({ name, version, newest }) {
 export function VersionList({ name, newest, keep }) {
   const { version, before } = useSession().params;
   /** @type {(get: Get, cursor?: number | string) => Promise<Answer<"getHistory">>} */
-  const load = (get, cursor) => get(`history/${name}`, { limit: PAGE, before_version: cursor });
+  const load = (get, cursor) => get(`history/${name}`, { limit: PAGE, before_version: cursor, values: "false" });
   /** @param {Answer<"getHistory">} page */
   const numbersOf = (page) => page.versions.map((v) => v.version);
   /** @type {Loaded<Answer<"getHistory"> & {before?: number}>} */
