@@ -163,7 +163,7 @@ export function accessTests() {
     await page.setViewportSize({ width: 1040, height: 860 }); // the table has least room here
     await audit(page, "backups");
     await follow(page, "Access");
-    await row(page, "join string").getByRole("button").click();
+    await row(page, "join string").getByRole("button").first().click();
     await confirm(page, "Revoked the join string");
   });
 }

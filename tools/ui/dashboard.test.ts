@@ -281,7 +281,7 @@ test("screens follow the board", async (t) => {
   await page.getByLabel("Board").selectOption("live");
   await follow(page, "1 reply");
   await see(page, "Thread #1");
-  await page.getByLabel("Desk").selectOption("ops");
+  await page.getByLabel(/^Desk/).selectOption("ops");
   await see(page, "The crawler is back");
   assert.ok(page.url().endsWith("#/live/transcript?desk=ops"));
   for (const [screen, path, body] of [

@@ -75,11 +75,11 @@ export function treeTests() {
   }
 
   test("tree: a deep chain goes on at its deepest row", async (t) => {
-    const { post, job } = await boardOfJobs("chain");
+    const { post, job } = await boardOfJobs("deep-tree");
     const links = numbered("link", 12);
     await post([links[0]]);
     for (const [i, link] of links.entries()) await job(link, 1, links.slice(i + 1, i + 2));
-    const page = await open(t, "chain/item?key=claims/link-0", operator, PHONE);
+    const page = await open(t, "deep-tree/item?key=claims/link-0", operator, PHONE);
     for (const link of links.slice(1, 6)) await button(page, `Children of claims/${link}`).click();
     await see(row(page, "claims/link-6"), "Open it to go deeper");
     assert.equal(await button(page, "Cancel children").count(), 0);

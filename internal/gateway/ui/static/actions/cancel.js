@@ -46,13 +46,24 @@ function restFailed(error) {
   throw mistake(`The selected items are cancelled, but those behind them may not be: ${asProblem(error).message}`, "Look at them again.");
 }
 
-/** @param {Write} write @param {ListedItem[]} items @param {string} reason @returns {Promise<Partial<Steered>>} */
-const cancelEach = async (write, items, reason) =>
-  items.length === 0
-    ? {}
-    : carryOut(write, "cancel", { if_match: etagsOf(items), reason }).catch((error) =>
-        [404, 409].includes(asProblem(error).status) ? { stale: items.length } : restFailed(error),
-      );
+/**
+ * Cancels the dependents or children that the user has ticked, and adds them to the counts.
+ * @param {{session: Session, plan: Plan, form: FormData, write: Write}} action
+ * @param {"dependents" | "children"} others @param {Plan} wider @param {Steered} counts @returns {Promise<Steered>}
+ */
+async function cancelBehind({ session, plan, form, write }, others, wider, counts) {
+  if (!form.has(others) || !plan.isListed) return counts;
+  const shown = wider.listed("dependent", "child");
+  const hasMovedOn = counts.stale || counts.dependents;
+  const items = hasMovedOn ? await stillBehind(session, plan, others, shown).catch(restFailed) : shown;
+  if (!items.length) return counts;
+  /** @type {Partial<Steered>} */
+  const more = await carryOut(write, "cancel", { if_match: etagsOf(items), reason: typed(form, "reason") }).catch((error) =>
+    [404, 409].includes(asProblem(error).status) ? { stale: items.length } : restFailed(error),
+  );
+  const sum = (/** @type {"held" | "stale"} */ name) => (counts[name] ?? 0) + (more[name] ?? 0);
+  return { ...counts, [others]: more.changed, held: sum("held"), stale: sum("stale") };
+}
 
 /**
  * The selected items go first, so that nothing is cancelled for the sake of one that the board leaves alone.
@@ -74,21 +85,10 @@ export function cancelDialog(target, session) {
         ${offer("Also cancel dependents", "dependents", needing, plan)}
         ${offer("Also cancel descendants", "children", tree, plan)}`,
       read: (form) => ({ fields: { reason: typed(form, "reason"), dependents: (!plan.isListed && form.has("dependents")) || undefined } }),
+      // Dependents go before descendants, because the board finds no dependents behind a cancelled item.
       finish: async (form, write, first) => {
-        let counts = first;
-        for (const [others, wider] of /** @type {const} */ ([
-          ["dependents", needing],
-          ["children", tree],
-        ])) {
-          if (!form.has(others) || !plan.isListed) continue;
-          const shown = wider.listed("dependent", "child");
-          const hasMovedOn = first.stale || counts.dependents;
-          const items = hasMovedOn ? await stillBehind(session, plan, others, shown).catch(restFailed) : shown;
-          const more = await cancelEach(write, items, typed(form, "reason"));
-          const sum = (/** @type {"held" | "stale"} */ name) => (counts[name] ?? 0) + (more[name] ?? 0);
-          counts = { ...counts, [others]: more.changed, held: sum("held"), stale: sum("stale") };
-        }
-        return counts;
+        const next = { session, plan, form, write };
+        return cancelBehind(next, "children", tree, await cancelBehind(next, "dependents", needing, first));
       },
       followUp: async (report, counts) => {
         const mayLeaveSome = tree.children || counts.children_left || counts.children_unknown;

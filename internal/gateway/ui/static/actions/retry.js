@@ -11,7 +11,7 @@ export const RETRY_EFFECTS = {
   parked: "A retried item goes to the end of the queue with all its attempts.",
   cancelled: "A retried item goes to the end of the queue with all its attempts.",
   done: "The work will be done again, and waiting items that need it are blocked until then. The next worker gets the earlier result.",
-  delayed: "The delay ends now. A job that sleeps is woken. Earlier attempts still count.",
+  delayed: "The delay ends now. Earlier attempts still count.",
   retrying: "The items that pause after a failure are ready at once. Earlier attempts still count.",
   "": "A parked item goes to the end of the queue with all its attempts. The others stay as they are.",
 };
@@ -56,7 +56,7 @@ export function retryDialog(target, session) {
     const [alone, withDependents] = plan.outdated ? await Promise.all([false, true].map(planWith)) : [plan, plan];
     const sleepers = plan.listed("asleep");
     return {
-      body: html`<p>${ofFailures ? FAILURES_EFFECT : RETRY_EFFECTS[shown]}</p>${textField("Note for the next worker", "note")}
+      body: html`<p>${ofFailures ? FAILURES_EFFECT : RETRY_EFFECTS[shown]}${target.match?.claim?.sleeping && " The job is woken."}</p>${textField("Note for the next worker", "note")}
         ${Boolean(alone.outdated) && dependentsPart(alone, withDependents)}${sleepersPart(sleepers)}
         ${childrenPart("The work starts afresh", alone)}`,
       read: (form) => {
