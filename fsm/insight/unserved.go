@@ -13,19 +13,18 @@ import (
 )
 
 const (
-	unservedListed = 100
+	unservedListed  = 100
+	runsListedApart = 5
 	// betweenItemsMs is how long a program still counts as serving a queue after it has let go of an item.
 	betweenItemsMs = 10_000
 )
 
-// Unserved is the ready items of one namespace and one assignee that no worker takes.
+// Unserved is the ready items of one queue and one assignee that no worker takes.
 type Unserved struct {
 	Pattern  string // a worker with this pattern would take them all
 	Assignee string // the name that this worker needs, or ""
 	Items    uint64
 	FirstKey string
-
-	severalRuns bool
 }
 
 // A taker is a name that claims the items of a pattern.
@@ -52,7 +51,7 @@ func UnservedOf(b *state.Board, pattern string, nowMs int64) (rows []*Unserved, 
 		// This spares the walk in the usual case, in which one worker takes the whole namespace.
 		isServed := counts.Assigned == 0 && slices.ContainsFunc(takers, func(t taker) bool { return t.pattern.Covers(space.Pattern) })
 		if counts.Ready > 0 && !isServed {
-			rows = append(rows, items.unservedIn(space, needsWorker)...)
+			rows = append(rows, items.unservedIn(space, needsWorker, takers)...)
 		}
 	}
 	slices.SortFunc(rows, func(a, b *Unserved) int {
@@ -62,35 +61,41 @@ func UnservedOf(b *state.Board, pattern string, nowMs int64) (rows []*Unserved, 
 	return rows[:listed], uint64(len(rows) - listed)
 }
 
-// unservedIn groups by assignee the selected ready items of a namespace that pass a test.
-func (s selection) unservedIn(space *state.Space, needsWorker func(*boardpb.Lease) bool) []*Unserved {
+// unservedIn groups the selected ready items of a namespace that pass a test, by their run and their assignee. Other runs may need
+// another program, so a pattern is no wider than it has to be. Only many runs, none of which has a worker, count as one queue.
+func (s selection) unservedIn(space *state.Space, needsWorker func(*boardpb.Lease) bool, takers []taker) []*Unserved {
 	queue := s.pattern
 	if s.pattern.Covers(space.Pattern) {
 		queue = space.Pattern
 	}
-	byAssignee := map[string]*Unserved{}
+	byRun, byAssignee := unservedGroups{}, unservedGroups{}
 	s.b.ItemsUnder(queue, func(status boardpb.ItemStatus) bool { return status == ready }, func(l *boardpb.Lease) bool {
-		if !space.Pattern.Match(l.Key) || !needsWorker(l) {
-			return true
+		if space.Pattern.Match(l.Key) && needsWorker(l) {
+			byRun.add(runOf(l.Key), l, queue)
+			byAssignee.add("", l, queue)
 		}
-		row := byAssignee[l.Assignee]
-		if row == nil {
-			row = &Unserved{Pattern: queue.String(), Assignee: strings.Clone(l.Assignee), FirstKey: strings.Clone(l.Key)}
-			byAssignee[row.Assignee] = row
-		}
-		row.Items++
-		row.severalRuns = row.severalRuns || runOf(l.Key) != runOf(row.FirstKey)
 		return true
 	})
-	// Other runs may need another program, so the pattern is no wider than it has to be.
-	for _, row := range byAssignee {
-		if name := runOf(row.FirstKey); name != "" && !row.severalRuns {
-			if run, why := state.ParsePattern(name + "**"); why == "" && queue.Covers(run) {
-				row.Pattern = run.String()
-			}
-		}
+	isPartlyServed := slices.ContainsFunc(takers, func(t taker) bool { return t.pattern.Overlaps(queue) })
+	if len(byRun) > runsListedApart && !isPartlyServed {
+		return slices.Collect(maps.Values(byAssignee))
 	}
-	return slices.Collect(maps.Values(byAssignee))
+	return slices.Collect(maps.Values(byRun))
+}
+
+// unservedGroups has the rows by run and assignee. The run "" stands for the whole queue.
+type unservedGroups map[[2]string]*Unserved
+
+func (groups unservedGroups) add(run string, l *boardpb.Lease, queue state.Pattern) {
+	row := groups[[2]string{run, l.Assignee}]
+	if row == nil {
+		row = &Unserved{Pattern: queue.String(), Assignee: strings.Clone(l.Assignee), FirstKey: strings.Clone(l.Key)}
+		if narrow, why := state.ParsePattern(run + "**"); run != "" && why == "" && queue.Covers(narrow) {
+			row.Pattern = narrow.String()
+		}
+		groups[[2]string{strings.Clone(run), row.Assignee}] = row
+	}
+	row.Items++
 }
 
 // runOf returns the first two segments of a key with the slash behind them, or "" if the key has no more than two.

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Page } from "playwright-core";
 import { newBoard } from "./boards.ts";
+import { devNode } from "./dev-node.ts";
 import { api, createToken, eventually, kill, nodes, start, untilHealthy } from "./harness.ts";
 import { suspend } from "./parents.ts";
 import { button, confirm, fill, loseAnswer, open, see } from "./user.ts";
@@ -131,6 +132,30 @@ const CASES: Case[] = [
     alone: ["Cancelled 2 ready items and 1 dependent.", "cancel a", "cancel b", "cancel c"],
     meanwhile: (b) => Promise.all([b.claim("b", "scout"), b.post(["d"]), b.post(["e"], { needs: ["claims/a"] })]),
     disturbed: ["Cancelled 1 of 2 items and 1 dependent.", "cancel a", "cancel c"],
+  },
+  {
+    name: "Cancel all, even if they start",
+    given: (b) => b.post(["a", "b"]),
+    screen: "items?status=ready",
+    press: "Cancel all ready",
+    tick: "Even those that start",
+    alone: ["Cancelled 2 ready items.", "cancel a", "cancel b"],
+    meanwhile: (b) => Promise.all([b.claim("b", "scout"), b.post(["c"])]),
+    disturbed: ["which ended 1 lease.", "cancel a", "cancel b"],
+  },
+  {
+    name: "Retry of a cancelled run",
+    given: (b) =>
+      inTurn(
+        () => family(b, "job"),
+        () => b.call("items/cancel", { key: "claims/job", children: true }),
+      ),
+    screen: "items",
+    press: "Retry claims/job",
+    lists: ["job-1", "job-2"],
+    alone: ["Retried claims/job and 2 descendants.", "unpark job", "unpark job-1", "unpark job-2"],
+    meanwhile: (b) => b.call("items/edit", { key: "claims/job-1", value: 2 }),
+    disturbed: ["Retried 2 of 3 items.", "unpark job", "unpark job-2"],
   },
   {
     name: "Cancel with dependents",
@@ -487,6 +512,40 @@ export function disturbanceTests() {
     await see(page.locator("dialog .keys"), "claims/part");
     await confirm(page, "Retried claims/job, and withdrew 1 item.");
     await eventually(async () => assert.equal(await board.status("part"), "cancelled"));
+  });
+
+  test("second person: at a held level 6, an edit is noticed, and a list may shrink but not grow", async (t) => {
+    const { url, call } = await devNode(t, "--max-feature-level", "6");
+    await call("items", { items: ["a", "b", "c"].map(item) });
+    const page = await open(t, `${url}/ui/#/default/items`, "");
+    await fill(page, "Edit claims/a", { value: "2" });
+    await call("items/edit", { key: "claims/a", value: "theirs" });
+    await page.click("dialog .primary");
+    await see(page, "somebody has edited claims/a");
+    await confirm(page, "Edited claims/a.");
+    await fill(page, "Cancel all");
+    await call("items", item("d"));
+    await page.click("dialog .primary");
+    await see(page, "Cancel 4 items?");
+    await call("items/cancel", { key: "claims/b" });
+    await confirm(page, "Cancelled 3 of 4 items.");
+  });
+
+  test("a queue's name as a pattern leads to its items", async (t) => {
+    const board = await newBoard("bare-name");
+    await board.post(["run/a"]);
+    await park(board, "run/a");
+    const page = await open(t, "bare-name/failures?pattern=claims/run");
+    await page.getByRole("link", { name: "Look at claims/run/**" }).click();
+    await see(page, "out of paper");
+  });
+
+  test("a day's budget that is spent needs a person", async (t) => {
+    const board = await newBoard("spent-day");
+    await board.post(["a", "b"]);
+    await board.call("queues", { pattern: "claims/*", budget: "usd=2/d" });
+    await board.finish("a", "scout", "complete", { result: 1, report: { counts: { usd: 3 } } });
+    await see((await open(t, "spent-day/now")).locator(".needs"), "spent 3 of usd=2/d");
   });
 
   test("a list of failures retries its parked and its pausing items", async (t) => {

@@ -10,7 +10,7 @@ import (
 
 const getUnserved = "GET /workers?unserved=true"
 
-func TestUnservedItemsAreGroupedByNamespaceAndAssignee(t *testing.T) {
+func TestUnservedItemsAreGroupedByQueueAndAssignee(t *testing.T) {
 	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c.postItems(numberedItems("claims/flat-", 4)...)
@@ -19,7 +19,7 @@ func TestUnservedItemsAreGroupedByNamespaceAndAssignee(t *testing.T) {
 			&boardpb.Item{Key: "claims/later", DelayMs: 3_600_000})
 		c.call(200, "GET /workers", "").want(`{"unserved":null}`)
 		c.call(200, getUnserved, "").want(`{"unserved":[{"pattern":"claims/*","items":4,"for":null,"first_key":"claims/flat-0"},
-			{"pattern":"claims/*/**","items":3},{"pattern":"claims/*","items":1,"for":"bob"}]}`)
+			{"pattern":"claims/monday/**","items":2},{"pattern":"claims/*","items":1,"for":"bob"},{"pattern":"claims/tuesday/**","items":1}]}`)
 		c.call(200, getUnserved+"&pattern=claims/f*", "").want(`{"unserved":[{"pattern":"claims/f*","items":4}]}`)
 
 		c.setRule(&boardpb.QueueSet{Pattern: "claims/flat-*", Paused: new(true)})
@@ -28,8 +28,12 @@ func TestUnservedItemsAreGroupedByNamespaceAndAssignee(t *testing.T) {
 		c.call(200, "POST /loops", `{"process":{"host":"a","worker_id":"not-bob","pattern":"claims/b*"}}`)
 		c.call(200, getUnserved, "").want(`{"unserved":[{"for":"bob"},{"pattern":"claims/tuesday/**","items":1}]}`)
 
+		for _, day := range []string{"wed", "thu", "fri", "sat", "sun"} {
+			c.postItems(&boardpb.Item{Key: "claims/" + day + "/a"})
+		}
+		c.call(200, getUnserved, "").want(`{"unserved":[{"for":"bob"},{"pattern":"claims/fri/**"},{},{},{},{},{}]}`)
 		c.call(200, "DELETE /loops/"+loop, "")
-		c.call(200, getUnserved, "").want(`{"unserved":[{"pattern":"claims/*/**","items":2},{"for":"bob"}]}`)
+		c.call(200, getUnserved, "").want(`{"unserved":[{"pattern":"claims/*/**","items":7},{"for":"bob"}]}`)
 	})
 }
 

@@ -1,15 +1,21 @@
 // The queues whose budget, a limit on money or tokens, needs a person's attention.
 import { budgetActions } from "./actions/rules.js";
-import { plural } from "./format.js";
-import { ruleBadges } from "./queues.js";
+import { plural, UNITS_MS } from "./format.js";
+import { isSpent, ruleBadges } from "./queues.js";
 import { html, itemsLink, table } from "./widgets.js";
 
+/** A queue resumes by itself as a window moves on, but somebody may not want to wait for a long one. @param {QueueBudget} budget */
+const fillsLongWindow = (budget) => (budget.per_ms ?? 0) >= UNITS_MS.h && isSpent(budget);
+
 /**
- * A budget needs a person if it stops the queue, or if jobs have ended without reporting their cost and none has reported any.
+ * Whether jobs have ended without reporting their cost, and none has reported any.
  * The node sends `reported` only if `spent` includes estimates. Otherwise the two are the same.
  * @param {QueueBudget} budget
  */
-const needsPerson = ({ stops, unreported, spent, reported = spent }) => stops || (unreported > 0 && !reported);
+const isBlind = ({ unreported, spent, reported = spent }) => unreported > 0 && !reported;
+
+/** @param {QueueBudget} budget */
+const needsPerson = (budget) => budget.stops || fillsLongWindow(budget) || isBlind(budget);
 
 /** The rules of the queues that have ready items and such a budget. @param {QueueRow[]} rows */
 export const budgetsInNeed = (rows) => rows.flatMap(({ rule }) => (rule?.counts?.ready && rule.budgets?.some(needsPerson) ? [rule] : []));

@@ -40,6 +40,10 @@ export function Dialog({ content: first, onClose }) {
   const { busy, doubt, perform } = useWrites(isOpen);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   useLayoutEffect(() => restoreEdits?.(), [restoreEdits]);
+  // A long form would hide what the node has answered.
+  useLayoutEffect(() => {
+    if (notice || doubt) dialog.current?.querySelector("form > footer")?.scrollIntoView({ block: "end" });
+  }, [notice, Boolean(doubt)]);
 
   /** `outcome` is a message, which ends the dialog, or the content that it shows next. @param {string | DialogContent} outcome */
   function showOutcome(outcome) {

@@ -109,12 +109,13 @@ function forecastText({ forecast, counts }) {
 /** @param {string} text @param {boolean} reached */
 const limitBadge = (text, reached) => html`<span class="badge ${reached ? "warn" : "plain"}">${text}${reached && " · at the limit"}</span>`;
 
+/** The amounts may be raw JSON instead of numbers (see `parse` in api.js). @param {Pick<QueueBudget, "spent" | "limit">} budget */
+export const isSpent = ({ spent, limit }) => Number(JSON.stringify(spent)) >= Number(JSON.stringify(limit));
+
 /** @param {QueueBudget} budget */
 function budgetBadges({ text, name, limit, spent, per_job, reported = 0, estimated, unreported }) {
-  // These may be raw JSON instead of numbers (see `parse` in api.js), so they go through JSON.stringify.
-  const isSpent = Number(JSON.stringify(spent)) >= Number(JSON.stringify(limit));
   return [
-    limitBadge(`spent ${amount(spent)} of ${text}`, isSpent),
+    limitBadge(`spent ${amount(spent)} of ${text}`, isSpent({ spent, limit })),
     estimated && limitBadge(`${amount(reported)} reported, ${amount(estimated)} estimated`, false),
     per_job && limitBadge(`${amount(per_job)} ${name} per job`, false),
     unreported > 0 && html`<span class="badge warn">${plural(unreported, "job")} reported no ${name}</span>`,

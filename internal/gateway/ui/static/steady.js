@@ -7,11 +7,13 @@ const SHRINKS_AFTER_MS = 15000;
 /** Keeps the greatest height that its content has had lately. @param {{content: unknown}} props */
 export function Steady({ content }) {
   const box = useRef(/** @type {HTMLElement | null} */ (null));
-  const tallest = useRef({ height: 0, at: 0 });
+  const tallest = useRef({ height: 0, width: 0, at: 0 });
   useLayoutEffect(() => {
     if (!box.current) return;
-    const now = { height: box.current.firstElementChild?.getBoundingClientRect().height ?? 0, at: performance.now() };
-    if (now.height >= tallest.current.height || now.at - tallest.current.at > SHRINKS_AFTER_MS) tallest.current = now;
+    const { height = 0, width = 0 } = box.current.firstElementChild?.getBoundingClientRect() ?? {};
+    const at = performance.now();
+    const isObsolete = width !== tallest.current.width || at - tallest.current.at > SHRINKS_AFTER_MS;
+    if (isObsolete || height >= tallest.current.height) tallest.current = { height, width, at };
     box.current.style.minHeight = `${tallest.current.height}px`;
   });
   return html`<div ref=${box}>${content}</div>`;

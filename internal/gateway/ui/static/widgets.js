@@ -203,3 +203,10 @@ export function pager(name, current, next, keep = {}) {
   </footer>`
   );
 }
+
+/** Says that a list is empty. A pattern without a star is one key, although it may be the name of a queue. @param {string} text @param {string} [pattern] */
+export function noneFor(text, pattern) {
+  if (!pattern || pattern.includes("*")) return text;
+  const below = `${pattern.replace(/\/$/, "")}/**`;
+  return html`${text} Only the key ${visible(pattern)} was looked at. <a href=${hrefWith({ pattern: below })}>Look at ${visible(below)}</a>`;
+}

@@ -54,7 +54,7 @@ function restFailed(error) {
 async function cancelBehind({ session, plan, form, write }, others, wider, counts) {
   if (!form.has(others) || !plan.isListed) return counts;
   const shown = wider.listed("dependent", "child");
-  const hasMovedOn = counts.stale || counts.dependents;
+  const hasMovedOn = counts.changed < plan.changed || counts.dependents;
   const items = hasMovedOn ? await stillBehind(session, plan, others, shown).catch(restFailed) : shown;
   if (!items.length) return counts;
   /** @type {Partial<Steered>} */
@@ -82,9 +82,13 @@ export function cancelDialog(target, session) {
     return {
       body: html`<p>Nobody can claim a cancelled item, and a worker that holds it is stopped. Items that need it stay blocked. You can retry it later.</p>
         ${textField("Reason", "reason")}
+        ${target.filter && plan.isListed && checkbox("Even those that start or change before you confirm", "started")}
         ${offer("Also cancel dependents", "dependents", needing, plan)}
         ${offer("Also cancel descendants", "children", tree, plan)}`,
-      read: (form) => ({ fields: { reason: typed(form, "reason"), dependents: (!plan.isListed && form.has("dependents")) || undefined } }),
+      read: (form) => ({
+        fields: { reason: typed(form, "reason"), dependents: (!plan.isListed && form.has("dependents")) || undefined },
+        inAnyState: form.has("started"),
+      }),
       // Dependents go before descendants, because the board finds no dependents behind a cancelled item.
       finish: async (form, write, first) => {
         const next = { session, plan, form, write };

@@ -1,11 +1,12 @@
 // The dialog that edits items. It sends only the fields that the user has changed.
-import { reader } from "../api.js";
+import { Problem, reader } from "../api.js";
 import { visible } from "../format.js";
 import { facts, html } from "../widgets.js";
 import { filePicker } from "./attach.js";
 import { changesIn, checkbox, initialValue, itemFields, mistake, textField, typed } from "./fields.js";
 import { childrenPart } from "./plan.js";
 import { steeringDialog } from "./steer.js";
+import { reloaded } from "./target.js";
 
 /** @typedef {import("./fields.js").Initial & {attachments?: Attachment[]}} Current */
 
@@ -70,6 +71,12 @@ function changedByOthers(first, now) {
   return names.length > 0 && facts(Object.fromEntries(names.map((name) => [`${LABELS[name]} now`, visible(now[name]) || "empty"])));
 }
 
+/** @param {Current} shown @param {Match} match @param {Session} session */
+async function refuseIfEdited(shown, match, session) {
+  const now = await currentFields((await reloaded({ match }, session)).match ?? match, session);
+  if (JSON.stringify(now) !== JSON.stringify(shown)) throw new Problem(409, { detail: `somebody has edited ${match.key} meanwhile` });
+}
+
 /** @param {Target} target @param {Session} session */
 export function editDialog(target, session) {
   const files = filePicker(session, target.match ? "Add files" : "Files, in place of those that the items have");
@@ -88,9 +95,12 @@ export function editDialog(target, session) {
         ${childrenPart("With a new value, files or prerequisites, a job starts afresh", plan)}
         <small>${plan.changed > 1 ? SLEEPS_OF_MANY : (filter || match?.claim?.wait) && SLEEP_OF_ONE}</small>`,
       // Items that have ended are edited only if the request names their status.
-      read: async (form) => ({
-        fields: { ...(await editIn(form, current, files)), ...(["done", "cancelled"].includes(status ?? "") && { status }) },
-      }),
+      read: async (form) => {
+        const changes = await editIn(form, current, files);
+        // Without an etag, the board would not notice another edit.
+        if (match && !plan.isListed) await refuseIfEdited(current, match, session);
+        return { fields: { ...changes, ...(["done", "cancelled"].includes(status ?? "") && { status }) } };
+      },
     };
   }
   const trial = { value: "" }; // the change that reaches the most items

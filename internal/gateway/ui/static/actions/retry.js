@@ -1,4 +1,5 @@
 // The dialogs that let items run again, or accept them as they are.
+import { reader } from "../api.js";
 import { plural } from "../format.js";
 import { html } from "../widgets.js";
 import { checkbox, mistake, textField, typed } from "./fields.js";
@@ -42,6 +43,36 @@ const sleepersPart = (sleepers) =>
     keyList(sleepers),
   ];
 
+/**
+ * Lists the descendants that are cancelled and can be retried. A job that is retried without them runs, is paid for, and then finds
+ * that its wait has failed.
+ * @param {string} root @param {Session} session
+ */
+async function cancelledDescendants(root, session) {
+  const [parents, keys] = [new Set([root]), /** @type {string[]} */ ([])];
+  for (const parent of parents) {
+    /** @type {string | undefined} */
+    let after;
+    do {
+      /** @type {Tree} */
+      const page = await reader(session.board)("tree", { key: parent, done: "false", limit: 1000, after });
+      for (const child of page.items.slice(1).filter(({ forgotten }) => !forgotten)) {
+        if (child.status === "cancelled") keys.push(child.key);
+        if (child.children > 0) parents.add(child.key);
+      }
+      after = page.next;
+    } while (after);
+  }
+  return keys.length ? (await makePlan(session, "retry", { keys, status: "cancelled" })).listed("changed") : [];
+}
+
+/** @param {ListedItem[]} stopped */
+const cancelledChildrenPart = (stopped) =>
+  stopped.length > 0 && [
+    checkbox(`Also retry ${plural(stopped.length, "cancelled descendant")}, which its job may wait for`, "resume", true),
+    keyList(stopped),
+  ];
+
 /** @param {Target} target @param {Session} session */
 export function retryDialog(target, session) {
   const shown = target.filter?.status ?? target.match?.claim?.status ?? "";
@@ -55,16 +86,17 @@ export function retryDialog(target, session) {
     const planWith = (/** @type {boolean} */ dependents) => makePlan(session, "retry", { ...items, dependents });
     const [alone, withDependents] = plan.outdated ? await Promise.all([false, true].map(planWith)) : [plan, plan];
     const sleepers = plan.listed("asleep");
+    const stopped = target.match && shown === "cancelled" && plan.isListed ? await cancelledDescendants(target.match.key, session) : [];
     return {
       body: html`<p>${ofFailures ? FAILURES_EFFECT : RETRY_EFFECTS[shown]}${target.match?.claim?.sleeping && " The job is woken."}</p>${textField("Note for the next worker", "note")}
         ${Boolean(alone.outdated) && dependentsPart(alone, withDependents)}${sleepersPart(sleepers)}
-        ${childrenPart("The work starts afresh", alone)}`,
+        ${childrenPart("The work starts afresh", alone)}${cancelledChildrenPart(stopped)}`,
       read: (form) => {
         const woken = form.has("wake") ? sleepers : [];
         if (!plan.changed && !woken.length) throw mistake("only sleeping jobs match", "tick the box to wake them, or close this dialog");
         const dependents = form.has("dependents");
         const fields = { note: typed(form, "note"), dependents, may_affect: mayAffect(dependents ? withDependents : alone) };
-        return { fields: { ...fields, ...(plan.isListed && { status }) }, also: woken };
+        return { fields: { ...fields, ...(plan.isListed && { status }) }, also: form.has("resume") ? stopped : woken };
       },
       // The node's own count is too high for a very long list, and lacks the children.
       finish: async (form, _, counts) => {
@@ -74,7 +106,8 @@ export function retryDialog(target, session) {
       },
     };
   }
-  return steeringDialog({ route: "retry", verb: "Retry", past: "Retried", selects, prepare }, target, session);
+  const ifNone = !shown && !ofFailures && html`<p>This list retries only parked items. For others, first choose their status above it.</p>`;
+  return steeringDialog({ route: "retry", verb: "Retry", past: "Retried", selects, ifNone, prepare }, target, session);
 }
 
 /** @type {import("./steer.js").Steering} */

@@ -2,7 +2,7 @@
 import { asProblem, Problem } from "../api.js";
 import { number, plural } from "../format.js";
 import { html, problem } from "../widgets.js";
-import { etagsOf, keyList, makePlan, notice } from "./plan.js";
+import { etagsOf, keyList, keysOf, makePlan, notice } from "./plan.js";
 import { nameOf, reloaded, selectionOf, targetFacts } from "./target.js";
 
 /**
@@ -13,6 +13,7 @@ import { nameOf, reloaded, selectionOf, targetFacts } from "./target.js";
  * @property {string} past
  * @property {object} [selects] The fields that select the items beside the target's, such as their status.
  * @property {object} [trial] Further fields of the dry run.
+ * @property {unknown} [ifNone] Advice for a user who finds that there is nothing to do.
  * @property {(plan: Plan, target: Target) => Form | Promise<Form>} prepare
  */
 
@@ -24,7 +25,10 @@ import { nameOf, reloaded, selectionOf, targetFacts } from "./target.js";
  * @property {(report: Report, counts: Steered) => Promise<DialogContent | undefined>} [followUp] Offers a further action.
  */
 
-/** What the user has chosen. `also` has items to change beside the planned ones. @typedef {{fields: object, also?: ListedItem[]}} Choice */
+/**
+ * What the user has chosen. `also` has items to change beside the planned ones. With `inAnyState`, it does not matter if they have changed.
+ * @typedef {{fields: object, also?: ListedItem[], inAnyState?: boolean}} Choice
+ */
 
 /** @typedef {DialogContent & {brief: string}} Report */
 
@@ -35,9 +39,9 @@ export const leftAlone = ({ forbidden, skipped, held, unlisted, stale }, route) 
       `${plural(forbidden, "item")} that you did not post, or that your token does not cover. Changing those of others needs the role orchestrator or operator.`,
     skipped &&
       `${plural(skipped, "item")} whose input, prerequisite or saved steps are gone or withdrawn, or that would wait for themselves.`,
-    route === "edit" && held && `${plural(held, "held item")}. Release those first.`,
+    route === "edit" && held && `${plural(held, "held item")}. Those can be edited once their attempts have ended.`,
     unlisted && `${plural(unlisted, "further item")}, since one action cannot take so many. Repeat it for them.`,
-    stale && `${plural(stale, "item")} that had changed since the dialog showed ${stale === 1 ? "it" : "them"}.`,
+    stale && `${plural(stale, "item")} that had started, ended or changed since the dialog showed ${stale === 1 ? "it" : "them"}.`,
   ].filter(Boolean);
 
 /**
@@ -57,10 +61,24 @@ export async function carryOut(write, route, request) {
   }
 }
 
-/** The part of a request that names the items as they were shown. @param {Plan} plan @param {Target} target @param {ListedItem[]} also */
-function asShown(plan, target, also) {
-  if (plan.isListed) return { if_match: etagsOf([...plan.listed("changed"), ...also]) };
-  return { ...selectionOf(target), ...(target.match ? { if_generation: target.match.claim?.generation } : { expect: plan.changed }) };
+/**
+ * A cluster that is held at feature level 6 has no etags. A list may only have shrunk then, as it does on a busy queue.
+ * @param {Steering} steering @param {Plan} plan @param {Target} target @param {Session} session
+ */
+async function asCounted({ route, selects, trial }, plan, target, session) {
+  const selection = { ...selectionOf(target), ...selects };
+  if (target.match) return { ...selection, if_generation: target.match.claim?.generation };
+  const now = await makePlan(session, route, { ...selection, ...trial });
+  if (now.changed > plan.changed) throw new Problem(409, { detail: `the filter now matches ${plural(now.changed, "item")}` });
+  return selection;
+}
+
+const ONLY_COUNTED = html`<small>The cluster is held at feature level 6. So this dialog names no items, a list's sleeping jobs sleep on, and a cancel leaves the children of jobs.</small>`;
+
+/** The part of a request that names the items as they were shown. @param {Plan} plan @param {Choice} choice */
+function asListed(plan, { also = [], inAnyState }) {
+  const items = [...plan.listed("changed"), ...also];
+  return inAnyState ? { keys: keysOf(items) } : { if_match: etagsOf(items) };
 }
 
 /**
@@ -71,6 +89,7 @@ function changedText(plan, target, named, { changed, dependents, children }) {
   const areSources = plan.listed("source").length > 0;
   return [
     changed < named ? `${number(changed)} of ${plural(named, "item")}` : nameOf(target, changed),
+    target.match && changed === named && named > plan.changed && plural(named - plan.changed, "descendant"),
     dependents && (areSources ? `${plural(dependents, "outdated item")} that it was made from` : plural(dependents, "dependent")),
     children && plural(children, "descendant"),
   ]
@@ -108,7 +127,11 @@ const withFreshForm = ({ title, brief, body }, fresh) => ({
   ...fresh,
   title,
   brief,
-  note: [body, html`<p>This dialog now shows all that matches at present. Close it, or confirm again for those items.</p>`],
+  note: [
+    html`<p role="status"><b>${title}</b></p>`,
+    body,
+    html`<p>You are done if you close this dialog. To repeat the action for all that matches now, confirm again.</p>`,
+  ],
 });
 
 /** @param {Steering} steering @param {Target} clicked @param {Session} session @returns {Promise<DialogContent>} */
@@ -126,20 +149,21 @@ export async function steeringDialog(steering, clicked, session) {
   }
   // The item is read after its etag. So if the dialog shows a later state than the etag's, the board refuses the action.
   const target = await reloaded(clicked, session);
-  const spared = notice("These will be left alone:", leftAlone(plan, route));
-  if (!plan.changed && !plan.listed("asleep").length) return nothing([targetFacts(target, session), spared]);
+  const spared = [notice("These will be left alone:", leftAlone(plan, route)), !plan.isListed && ONLY_COUNTED];
+  if (!plan.changed && !plan.listed("asleep").length) return nothing([targetFacts(target, session), spared, steering.ifNone]);
   const { body, read, finish, followUp } = await steering.prepare(plan, target);
   return {
-    title: `${verb} ${nameOf(target, plan.changed)}?`,
-    verb: `${route === "edit" ? "Change" : verb} ${plan.changed === 1 ? "the item" : plural(plan.changed, "item")}`,
+    title: `${verb} ${plan.changed ? nameOf(target, plan.changed) : "sleeping jobs"}?`,
+    verb: `${route === "edit" ? "Change" : verb} ${["them", "the item"][plan.changed] ?? plural(plan.changed, "item")}`,
     danger: route === "cancel",
     body: html`${targetFacts(target, session, route !== "edit")}${target.filter && keyList(plan.listed("changed"))}${body}${spared}`,
     again,
     run: async (form, write) => {
-      const { fields, also = [] } = await read(form);
-      const first = await carryOut(write, route, { ...(plan.isListed ? {} : selects), ...asShown(plan, target, also), ...fields });
+      const choice = await read(form);
+      const shown = plan.isListed ? asListed(plan, choice) : await asCounted(steering, plan, target, session);
+      const first = await carryOut(write, route, { ...shown, ...choice.fields });
       const counts = (await finish?.(form, write, first)) ?? first;
-      const report = reportOf(steering, changedText(plan, target, plan.changed + also.length, counts), counts);
+      const report = reportOf(steering, changedText(plan, target, plan.changed + (choice.also?.length ?? 0), counts), counts);
       // The action has succeeded, whatever becomes of the reads for the next one.
       const fresh = first.stale ? await again().catch(() => undefined) : undefined;
       if (fresh?.run) return withFreshForm(report, fresh);

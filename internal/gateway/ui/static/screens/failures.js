@@ -5,7 +5,7 @@ import { mainQueue, useLive, useSession } from "../live.js";
 import { unfolded } from "../previews.js";
 import { ifNoQueue } from "../queues.js";
 import { href } from "../route.js";
-import { age, card, empty, filters, html, refLink, show, valueBlock } from "../widgets.js";
+import { age, card, empty, filters, html, noneFor, refLink, show, valueBlock } from "../widgets.js";
 
 /** @param {FailureGroup} group @param {string} [pattern] */
 function failureGroup({ id, reason, count, parked, example, time }, pattern) {
@@ -39,7 +39,7 @@ export function Failures() {
       card(
         `${plural(total, "failed item")}, by reason`,
         [
-          groups.length ? groups.map((group) => failureGroup(group, pattern)) : empty("No unfinished item has failed."),
+          groups.length ? groups.map((group) => failureGroup(group, pattern)) : empty(noneFor("No unfinished item has failed.", pattern)),
           others > 0 && empty(`Rarer reasons account for ${plural(others, "more item")}. Narrow the pattern to see them.`),
           html`<footer><a href=${href("events", { kind: "failures", pattern })}>Show failed attempts in order of time</a></footer>`,
         ],

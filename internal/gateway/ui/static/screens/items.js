@@ -6,7 +6,7 @@ import { plural } from "../format.js";
 import { mainQueue, useLive, useSession } from "../live.js";
 import { searchWithPreviews } from "../previews.js";
 import { hrefWith } from "../route.js";
-import { card, filters, html, pager, show, table, tabs } from "../widgets.js";
+import { card, filters, html, noneFor, pager, show, table, tabs } from "../widgets.js";
 
 const STATUS_TABS = ["", "ready", "held", "stalled", "retrying", "delayed", "blocked", "parked", "cancelled", "done", "outdated"];
 const LANDING_TABS = ["landing", "held_up"];
@@ -51,7 +51,7 @@ export function Items() {
     ${show(found, ({ matches, total, next }) =>
       card(
         status ? itemsOfStatus(total, status) : plural(total, "key"),
-        [table(matches, (m) => m.key, ITEM_COLUMNS, "Nothing matches."), pager("after", after, next)],
+        [table(matches, (m) => m.key, ITEM_COLUMNS, noneFor("Nothing matches.", pattern)), pager("after", after, next)],
         total > 0 && offersBulkActions && bulkActions(filter, groupName),
       ),
     )}`;
