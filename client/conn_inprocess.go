@@ -23,7 +23,7 @@ func InProcess(node inprocess.Conn) *Client {
 	c := newClient(DefaultConfig())
 	conn := inProcessConn{node}
 	c.node = node
-	c.routes = &router{c: c, closed: true, // a closed router learns no other endpoints
+	c.routes = &router{c: c, elected: make(chan struct{}), closed: true, // a closed router learns no other endpoints
 		all: []*endpoint{{c: c, addr: "this node", conn: conn, board: wirepb.NewBoardClient(conn), configured: true}}}
 	c.start(c.keeper.run)
 	return c
