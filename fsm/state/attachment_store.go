@@ -75,16 +75,34 @@ func (s *storeIndex) followFile(f *boardpb.StoredFile, sign int) {
 	}
 }
 
+// stored makes the index on first use, so that it takes no memory on the boards that have none.
+func (b *board) stored() *storeIndex {
+	if b.store == nil {
+		b.store = new(storeIndex)
+	}
+	return b.store
+}
+
+func (b *board) publishStoredBytes() *numberMap {
+	if b.store == nil {
+		return nil
+	}
+	return b.store.bytes.publish()
+}
+
 func (b *board) recountStore() {
-	b.store = storeIndex{}
-	uploadTable.on(b).scan(func(_ string, r *Record[*boardpb.Upload]) bool { b.store.followUpload(r.newest(), +1); return true })
-	storedFileTable.on(b).scan(func(_ string, r *Record[*boardpb.StoredFile]) bool { b.store.followFile(r.newest(), +1); return true })
+	b.store = nil
+	uploadTable.on(b).scan(func(_ string, r *Record[*boardpb.Upload]) bool { b.stored().followUpload(r.newest(), +1); return true })
+	storedFileTable.on(b).scan(func(_ string, r *Record[*boardpb.StoredFile]) bool {
+		b.stored().followFile(r.newest(), +1)
+		return true
+	})
 }
 
 func (x *Txn) commitUploads(at uint64) {
 	for _, ch := range uploadTable.staged(x).list {
-		x.b.store.followUpload(x.Upload(ch.key), -1)
-		x.b.store.followUpload(ch.v, +1)
+		x.b.stored().followUpload(x.Upload(ch.key), -1)
+		x.b.stored().followUpload(ch.v, +1)
 	}
 	commitPlain(x, at, uploadTable, (*encoder).upload)
 }
@@ -95,8 +113,8 @@ func (x *Txn) commitStoredFiles(at uint64) {
 	own, cluster := x.b, x.s.boards[ClusterBoard]
 	for _, ch := range storedFileTable.staged(x).list {
 		old, _ := storedFileTable.on(cluster).get(ch.key)
-		cluster.store.followFile(old, -1)
-		cluster.store.followFile(ch.v, +1)
+		cluster.stored().followFile(old, -1)
+		cluster.stored().followFile(ch.v, +1)
 	}
 	x.b = cluster
 	commitPlain(x, at, storedFileTable, (*encoder).storedFile)
@@ -112,7 +130,9 @@ func (x *Txn) Upload(id string) *boardpb.Upload {
 }
 
 // UploadIsFile tells whether an upload has become a stored file.
-func (x *Txn) UploadIsFile(id string) bool { return x.s.boards[ClusterBoard].store.uploads.of(id) > 0 }
+func (x *Txn) UploadIsFile(id string) bool {
+	return x.s.boards[ClusterBoard].stored().uploads.of(id) > 0
+}
 
 // PutUpload stages the record of an upload, or removes it if u is nil. The Txn must belong to the cluster's board.
 func (x *Txn) PutUpload(id string, u *boardpb.Upload) { uploadTable.put(x, id, u, u == nil) }
@@ -157,7 +177,7 @@ func (x *Txn) noteAttached(files []*boardpb.Attachment) {
 
 // StoredBytes is what counts against the max_board_attachment_bytes of a board, with what this Txn has attached.
 func (x *Txn) StoredBytes(board string) uint64 {
-	return x.s.boards[ClusterBoard].store.bytes.of(board) + x.attachedBytes
+	return x.s.boards[ClusterBoard].stored().bytes.of(board) + x.attachedBytes
 }
 
 // StoredBytes is what counts against the board's max_board_attachment_bytes.

@@ -86,9 +86,9 @@ type board struct {
 	reviewBytes   int // and the reviews and pointers
 	logs          logIndex
 	day           daySize
-	references    totals     // to files, by hash and size
-	referredBytes uint64     // of those files
-	store         storeIndex // only the cluster's board has one
+	references    totals      // to files, by hash and size
+	referredBytes uint64      // of those files
+	store         *storeIndex // only the cluster's board has one
 	after         afterIndex
 	lineage       lineageIndex
 	suspend       suspendIndex

@@ -131,7 +131,7 @@ func (s *State) isCrowded(b *board, entry string, upload uint64) bool {
 	}
 	// This counts the files that records refer to, and not the stored bytes that count against the file limit. Those fall only
 	// when unused files are next swept, so they cannot tell when enough items have been removed.
-	files := b.referredBytes + s.boards[ClusterBoard].store.arriving.of(b.name) + upload
+	files := b.referredBytes + s.boards[ClusterBoard].stored().arriving.of(b.name) + upload
 	nearBudget := near(s.memory, BudgetOf(s.cluster).Bytes) || s.hasDiskBudget() && near(s.disk, s.diskBudget)
 	return near(b.head.liveBytes, b.maxBytes()) || nearBudget || near(files, fileLimit)
 }
