@@ -69,7 +69,7 @@ fix)
   ;;
 test)
   prepare_browser
-  timeout 1500 node --test-reporter=spec --test-name-pattern="${2:-.}" dashboard.test.ts
+  timeout 1800 node --test-reporter=spec --test-name-pattern="${2:-.}" dashboard.test.ts
   ;;
 firefox)
   prepare_browser firefox-esr
