@@ -32,12 +32,22 @@ async function cpuShares(watchMs: number) {
   return boards.map((board, i) => (100 * (board.cpuMs() - before[i])) / (performance.now() - began));
 }
 
-/** Measures from asking for the page until no part of the screen is still loading. */
-async function load(page: Page, board: LargeBoard, screen: string, baselineShare: number) {
-  const cpuBefore = board.cpuMs();
-  await page.goto(`${board.url}/ui/#/default/${screen}`, { waitUntil: "commit" });
+/** Returns the page's own time at which no part of the screen is still loading. */
+async function untilLoaded(page: Page) {
   const loadedAt = () => document.querySelector("main:has(.card):not(:has([aria-busy]))") && performance.now();
-  const ms = Number(await (await page.waitForFunction(loadedAt, null, { timeout: 120_000 })).jsonValue());
+  return Number(await (await page.waitForFunction(loadedAt, null, { timeout: 120_000 })).jsonValue());
+}
+
+/** Measures from following a link in an open dashboard, which has shown no data of the screen yet. */
+async function load(page: Page, board: LargeBoard, screen: string, baselineShare: number) {
+  await page.goto(`${board.url}/ui/#/default/no-screen`);
+  await page.getByText("Live", { exact: true }).waitFor();
+  const cpuBefore = board.cpuMs();
+  const began = await page.evaluate((hash) => {
+    location.assign(hash);
+    return performance.now();
+  }, `#/default/${screen}`);
+  const ms = (await untilLoaded(page)) - began;
   const cpuMs = Math.max(0, board.cpuMs() - cpuBefore - (ms * baselineShare) / 100);
   const alerts = await page.getByRole("alert").allInnerTexts();
   if (alerts.length) throw new Error(`${screen} shows an error on the board "${board.name}": ${alerts}`);
@@ -53,6 +63,12 @@ const tabs = await Promise.all(boards.map(() => browser.newPage()));
 printRow(["screen", ...boards.map((board) => board.name)]);
 printRow(["---", ...boards.map(() => "---")]);
 printRow(["no tab", ...baseline.map((share) => `${share.toFixed(1)} %`)]);
+const starts = [];
+for (const [i, board] of boards.entries()) {
+  await tabs[i].goto(`${board.url}/ui/#/default/connect`, { waitUntil: "commit" });
+  starts.push(`${(await untilLoaded(tabs[i])).toFixed()} ms`);
+}
+printRow(["the page itself, with an empty cache", ...starts]);
 for (const screen of screens) {
   await Promise.all(tabs.map((tab) => tab.goto("about:blank")));
   const loads = [];

@@ -3,7 +3,7 @@
 import { asProblem, queryString, reader, urlOf, watch } from "./api.js";
 import { costOf, restAfter } from "./pace.js";
 import { currentRoute } from "./route.js";
-import { useContext, useEffect, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
+import { useContext, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { createContext } from "./third_party/preact.js";
 
 export const SessionContext = createContext(/** @type {Session} */ ({}));
@@ -51,7 +51,8 @@ export const refreshAll = () => dispatchEvent(new Event("refresh"));
 /** @param {(signal: AbortSignal) => Promise<unknown>} task @param {unknown[]} inputs */
 function useRepeat(task, inputs, evenIfHidden = false) {
   const visibility = useWindowEvent("visibilitychange");
-  useEffect(() => {
+  // A plain effect waits for the next frame, which adds up on a screen whose loads depend on each other.
+  useLayoutEffect(() => {
     const stop = new AbortController();
     (async () => {
       while (!stop.signal.aborted && (evenIfHidden || !document.hidden)) await task(stop.signal);
