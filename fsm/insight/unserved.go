@@ -44,7 +44,8 @@ func UnservedOf(b *state.Board, pattern string, nowMs int64) (rows []*Unserved, 
 		isTaken := slices.ContainsFunc(takers, func(t taker) bool { return t.pattern.Match(l.Key) && leaseinfo.IsWorkFor(l, t.name) })
 		isStopped := slices.ContainsFunc(stopped, func(r state.RuleState) bool { return r.Matcher.Match(l.Key) })
 		// No worker takes a question, even one that is withdrawn. Any other item for a person has an assignee.
-		return !isTaken && !isStopped && !l.Question && (l.Assignee == "" || !question.IsOpen(b, l))
+		isForPerson := l.Question || l.Assignee != "" && question.IsOpen(b, l)
+		return !isTaken && !isStopped && !isForPerson
 	}
 	for _, space := range b.Schema().Meets(items.pattern) {
 		counts := b.Counts()[space.Number]

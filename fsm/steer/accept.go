@@ -20,7 +20,7 @@ func accept(x *state.Txn, op *boardpb.EditItems) *boardpb.Result {
 func (s *step) runWhere(test func(*boardpb.Lease) bool, field string, visit change) *boardpb.Result {
 	s.statuses, s.anyStatus = nil, true
 	isWanted := func(l *boardpb.Lease) bool {
-		return test(l) && (s.upToRev == 0 || l.Rev <= s.upToRev) && s.isAsShown(l)
+		return test(l) && !s.changedSince(l) && s.isAsShown(l)
 	}
 	if r := s.refuseIfChanged(); r != nil {
 		return r

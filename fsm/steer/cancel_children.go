@@ -53,8 +53,7 @@ func (t *treeCanceller) isRoot(l *boardpb.Lease) bool {
 		return t.selects(l) && t.mayChange(l)
 	}
 	hasWantedStatus := len(t.items.Statuses) == 0 || slices.Contains(t.items.Statuses, l.Status()) || t.single() && l.Cancelled
-	changedSince := t.upToRev != 0 && l.Rev > t.upToRev
-	return hasWantedStatus && !changedSince && t.names(l.Key)
+	return hasWantedStatus && !t.changedSince(l) && t.names(l.Key)
 }
 
 // hasOwnWalk tells whether a descendant is a root too, so that the present walk can leave it out. Otherwise a chain whose items are

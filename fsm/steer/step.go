@@ -110,9 +110,11 @@ func (s *step) matches(l *boardpb.Lease) bool {
 	if !s.isItem(l) || !slices.Contains(s.statuses, l.Status()) {
 		return false
 	}
-	changedSince := s.upToRev != 0 && l.Rev > s.upToRev
-	return !changedSince && s.names(l.Key) && s.isAsShown(l)
+	return !s.changedSince(l) && s.names(l.Key) && s.isAsShown(l)
 }
+
+// changedSince tells whether an item has changed after the rev to which the command is limited, if there is one.
+func (s *step) changedSince(l *boardpb.Lease) bool { return s.upToRev != 0 && l.Rev > s.upToRev }
 
 // letsSleep tells whether this is a retry that must not end the sleep of a job. Whoever sends an etag has seen the item, and means it.
 func (s *step) letsSleep(l *boardpb.Lease) bool {

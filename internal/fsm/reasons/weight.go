@@ -116,7 +116,8 @@ func namesError(word string) bool {
 // isClassName is true for a word such as KeyboardInterrupt or "httpx.ReadTimeout:".
 func isClassName(word string) bool {
 	name := strings.TrimSuffix(word[strings.LastIndexByte(word, '.')+1:], ":")
-	return name != "" && 'A' <= name[0] && name[0] <= 'Z' && consistsOf(name, isAlphanumeric)
+	isCapitalized := name != "" && 'A' <= name[0] && name[0] <= 'Z'
+	return isCapitalized && consistsOf(name, isAlphanumeric)
 }
 
 // labelsEnd is how many words into a line its label may stand: behind a date, a time and the program's name.

@@ -53,12 +53,14 @@ func retryItems(q *request, in *struct {
 	FromStep   string `json:"from_step,omitempty" doc:"Make the job of one key forget the step or wait of this name, and all that came after it. It needs no status."`
 }) (jsonform.Object, error) {
 	needsNoStatus := in.Afresh || in.Outdated || in.FromStep != ""
+	// The form that only ends delays has none of these.
+	needsStatus := in.Note != "" || in.Keys != nil || in.usesList()
 	if in.Dependents && !needsNoStatus && in.Status == nil {
 		in.Status = oneOrMore{"parked"}
 	}
 	switch {
 	case in.Status == nil && needsNoStatus:
-	case in.Status == nil && (in.Note != "" || in.Keys != nil || in.usesList()):
+	case in.Status == nil && needsStatus:
 		return nil, badRequest("status", addStatus, "note, keys, list and if_match need a status")
 	case in.Status == nil:
 		return endDelays(q, in.itemSelection)
@@ -135,10 +137,12 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 	if in.List {
 		items.List = listed.add
 	}
+	// The node checks these itself, so a repeat needs the verdict of the first try.
+	hasPrecondition := in.Expect != nil || in.Generation != nil || in.guardsEffects(q)
 	var replayed bool
 	switch {
 	case in.DryRun: // no key, so that it stays unused for the real request that follows
-	case in.searches() || in.Expect != nil || in.Generation != nil || in.guardsEffects(q):
+	case in.searches() || hasPrecondition:
 		// verified uses up the request's key to store its verdict, so the commands get a key derived from it, or none.
 		if items, replayed, err = in.verified(ctx, q, body, items, apply); err != nil {
 			return nil, err
