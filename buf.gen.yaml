@@ -3,6 +3,6 @@ plugins:
   - local: [go, run, google.golang.org/protobuf/cmd/protoc-gen-go]
     out: .
     opt: module=raftboard
-  - local: [go, tool, -modfile=tools/go.mod, protoc-gen-go-grpc]
+  - local: [go, tool, -modfile=tools/protoc/go.mod, protoc-gen-go-grpc]
     out: .
     opt: module=raftboard

@@ -122,7 +122,7 @@ func mayImport() map[string][]string {
 		"internal/fsm/logtail":     {"fsm/pb"},
 		"internal/errors/hint":     {"fsm/pb"},
 		"deploy":                   {},
-		"internal/e2e":             {},
+		"tools/e2e":                {},
 		"internal/login/profile":   {"transport/certs"},
 		"internal/login/invite":    {"transport/pb", "transport/certs", "internal/network/egress"},
 		"internal/network/egress":  {},
@@ -171,7 +171,7 @@ func mayImport() map[string][]string {
 		"fsm/internal/trigger":         {"fsm/pb", "internal/format/duetime", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
-		"internal/e2e/replace": {"client", "fsm/pb", "transport/pb", "transport/certs", "deploy/localcluster"},
+		"tools/e2e/replace": {"client", "fsm/pb", "transport/pb", "transport/certs", "deploy/localcluster"},
 
 		"client/typed/boardtest": {"client", "transport"},
 		"client/examples":        {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
@@ -230,7 +230,7 @@ func TestImportsGoOneWay(t *testing.T) {
 		for _, path := range s.imports() {
 			inner, ours := strings.CutPrefix(path, module+"/")
 			forAll := inner == hints || inner == lazyRegexps
-			if inner == plants && !within(s.dir, "cmd", "deploy", "internal/e2e") || forAll {
+			if inner == plants && !within(s.dir, "cmd", "deploy", "tools/e2e") || forAll {
 				continue
 			}
 			if within(inner, "internal") && !within(s.dir, "node") && !ofStateMachine(s.dir) && !ofStateMachine(inner) {

@@ -123,7 +123,7 @@ func (c goTest) builds(t *testing.T, s *source) bool {
 	inPackage := func(p string) bool {
 		return p == s.dir || p == "..." || path.Base(p) == "..." && within(s.dir, path.Dir(p))
 	}
-	if within(s.dir, "cmd/peerbench") != (c.module == "cmd/peerbench") || !slices.ContainsFunc(c.packages, inPackage) {
+	if within(s.dir, "tools/peerbench") != (c.module == "tools/peerbench") || !slices.ContainsFunc(c.packages, inPackage) {
 		return false
 	}
 	target := build.Default
@@ -151,7 +151,7 @@ func codeOfTiers(t *testing.T) (code string) {
 			code, scripts = code+text, append(scripts, captures(`(?m)^\. `+scriptName, text)...)
 		}
 	}
-	return strings.NewReplacer("\\\n", "", `"`, "", "$compat", "internal/e2e/compat").Replace(code)
+	return strings.NewReplacer("\\\n", "", `"`, "", "$compat", "tools/e2e/compat").Replace(code)
 }
 
 func goTestsOfTiers(t *testing.T) (commands []goTest) {
@@ -192,7 +192,7 @@ func TestEveryOtherTestBelongsToATier(t *testing.T) {
 			return err
 		}
 		file = filepath.ToSlash(file)
-		if d.IsDir() && file != "." && (d.Name()[0] == '.' || d.Name() == "node_modules" || file == "internal/e2e/compat/testdata") {
+		if d.IsDir() && file != "." && (d.Name()[0] == '.' || d.Name() == "node_modules" || file == "tools/e2e/compat/testdata") {
 			return filepath.SkipDir
 		}
 		switch path.Ext(file) {

@@ -27,7 +27,7 @@ go tool objdump -s '^raftboard/fsm' "$binary" | awk -v explicit="$explicit" '
 
 echo "-- the stored logs of each release, and the golden scripts of this tree"
 GOARCH=arm64 go test -exec qemu-aarch64-static -vet=off -count 1 -timeout 40m -tags compat -run 'StoredLogs|GoldenAnswers' \
-  ./internal/e2e/compat/logs ./fsm
+  ./tools/e2e/compat/logs ./fsm
 
 echo "-- the data directories and backups of each release"
 # Only the node is emulated, because the test runs many hundreds of commands, and each would take seconds to start.
@@ -39,4 +39,4 @@ exec ${work@Q}/raftboard-native "\$@"
 SCRIPT
 chmod +x "$work/raftboard"
 python_tools
-COMPAT_NEW_BINARY=$work/raftboard go test -vet=off -count 1 -timeout 40m -tags compat -parallel 2 ./internal/e2e/compat/stored
+COMPAT_NEW_BINARY=$work/raftboard go test -vet=off -count 1 -timeout 40m -tags compat -parallel 2 ./tools/e2e/compat/stored

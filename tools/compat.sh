@@ -14,7 +14,7 @@ cd "$(dirname "$0")/.."
 . tools/common.sh
 . tools/fixtures.sh
 
-compat=internal/e2e/compat
+compat=tools/e2e/compat
 testdata=$compat/testdata
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT

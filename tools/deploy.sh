@@ -60,10 +60,10 @@ test)
   RAFTBOARD_BIN=$(realpath "$RAFTBOARD_BIN")
   export RAFTBOARD_BIN
   # The tests mostly wait, so more packages and tests run at once than there are cores. certrenewal waits longest, so it comes first.
-  go test -tags deploy -count 1 -p 4 -parallel 4 -timeout 20m -skip ^TestRoom ./internal/e2e/{certrenewal,containers,machines,memorycap,proxy,runbooks} "${@:2}"
+  go test -tags deploy -count 1 -p 4 -parallel 4 -timeout 20m -skip ^TestRoom ./tools/e2e/{certrenewal,containers,machines,memorycap,proxy,runbooks} "${@:2}"
   # These keep the cores busy, which would upset the timing of the others.
-  go test -tags deploy -count 1 -parallel 4 -timeout 20m ./internal/e2e/{fulldisk,landing} "${@:2}"
-  go test -tags deploy -count 1 -parallel 12 -timeout 20m ./internal/e2e/attachments "${@:2}"
+  go test -tags deploy -count 1 -parallel 4 -timeout 20m ./tools/e2e/{fulldisk,landing} "${@:2}"
+  go test -tags deploy -count 1 -parallel 12 -timeout 20m ./tools/e2e/attachments "${@:2}"
   ;;
 *)
   echo "usage: tools/deploy.sh install | test [FLAGS OF go test]" >&2

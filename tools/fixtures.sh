@@ -1,5 +1,5 @@
 # Makes and checks the stored fixtures of the releases. tools/compat.sh sources this file, and says how to call it.
-# go doc ./internal/e2e/compat/stored says what each fixture holds.
+# go doc ./tools/e2e/compat/stored says what each fixture holds.
 
 store_fixtures() {
   local part

@@ -2,7 +2,7 @@
 # Generates Go code from the .proto files, and stamps what it was made from.
 #   tools/generate.sh           generate if the stamp differs
 #   tools/generate.sh --check   the same, and fail if the committed code was not fresh
-# buf comes from conda-forge if micromamba is installed, and its gRPC plugin from tools/go.mod. While
+# buf comes from conda-forge if micromamba is installed, and its gRPC plugin from tools/protoc/go.mod. While
 # the stamp holds, nothing is built.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -11,7 +11,7 @@ stamp=tools/generate.stamp
 made_from() {
   sha256sum fsm/pb/*.proto transport/pb/*.proto buf.yaml buf.gen.yaml
   sha256sum fsm/pb/*.pb.go transport/pb/*.pb.go
-  grep -hE 'cmd/protoc-gen-go-grpc ' tools/go.mod | tr -d '\t' | sed 's| // indirect||'
+  grep -hE 'cmd/protoc-gen-go-grpc ' tools/protoc/go.mod | tr -d '\t' | sed 's| // indirect||'
   grep -hE 'google.golang.org/protobuf ' go.mod | tr -d '\t'
 }
 

@@ -66,4 +66,4 @@ if [[ ${hosts[*]} != *claude-code* || ${hosts[*]} != *codex* ]]; then
   echo "leaving out the tests of a team, which need claude-code and codex" >&2
   set -- -skip '^TestATeam' "$@"
 fi
-HOSTS_DIR=$work HOSTS=${hosts[*]} go test -tags hosts -count 1 -parallel 3 -timeout 20m -exec "$work/isolated" ./internal/e2e/hosts "$@"
+HOSTS_DIR=$work HOSTS=${hosts[*]} go test -tags hosts -count 1 -parallel 3 -timeout 20m -exec "$work/isolated" ./tools/e2e/hosts "$@"

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Measures the CPU time of real jobs from Go, Python and TypeScript, beside BullMQ. `go doc -C cmd/peerbench ./jobs` has the method.
+# Measures the CPU time of real jobs from Go, Python and TypeScript, beside BullMQ. `go doc -C tools/peerbench ./jobs` has the method.
 #   tools/jobs.sh [FLAGS]                  --help lists the flags
 #   RELEASE=0.5.0 tools/jobs.sh [FLAGS]    also measures that release's binary with its own libraries
 # It runs $RAFTBOARD_BIN, or builds the program if that is not set. $PROGRAMS names a new directory in which what it builds stays.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
-jobs=cmd/peerbench/jobs
+jobs=tools/peerbench/jobs
 
 if [[ ${RELEASE:-} == 0.[1-4].* ]]; then
   echo "release $RELEASE has no steps: set RELEASE to 0.5.0 or later" >&2
@@ -54,6 +54,6 @@ if [ -n "${RELEASE:-}" ]; then
   sides+=(--earlier "$programs/earlier")
 fi
 
-go build -C cmd/peerbench -o "$programs/jobs" ./jobs
+go build -C tools/peerbench -o "$programs/jobs" ./jobs
 unset GOGC GOMEMLIMIT # The nodes would inherit what was meant for the compiler.
 "$programs/jobs" "${sides[@]}" "$@"

@@ -28,8 +28,8 @@ for tag in faults race; do
   done | sort -u)
   [ -z "$packages" ] || lint --build-tags $tag,long $packages
 done
-if [ -n "$(changed 'cmd/peerbench/*.go')" ]; then
-  cd cmd/peerbench # a module of its own
+if [ -n "$(changed 'tools/peerbench/*.go')" ]; then
+  cd tools/peerbench # a module of its own
   lint ./...
 fi
 exit $status

@@ -17,4 +17,4 @@ debian_packages bsdutils
 
 # PowerShell brings its own .NET, whose libraries load only with Wine's mscoree.
 tools/wine.sh env env WINEDLLOVERRIDES='mshtml,winemenubuilder.exe=' \
-  go test -vet=off -tags wine -count 1 -timeout 30m ./internal/e2e/powershell "$@"
+  go test -vet=off -tags wine -count 1 -timeout 30m ./tools/e2e/powershell "$@"

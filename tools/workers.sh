@@ -15,7 +15,7 @@ if [ -n "${RAFTBOARD_BIN:-}" ]; then
 else
   go build -o "$work/bin" ./cmd/raftboard
 fi
-cp internal/e2e/workers/testdata/* "$work"
+cp tools/e2e/workers/testdata/* "$work"
 tools/typescript.sh pack "$work" >/dev/null
 
 install_for_linux() {
@@ -68,4 +68,4 @@ go mod tidy
 
 cd "$root"
 export PATH=$work/bin:$PATH WORKERS_DIR=$work WORKERS_SYSTEM=$system
-"${runner[@]}" go test -vet=off -tags workers -count 1 -parallel 3 -timeout 40m ./internal/e2e/workers "$@"
+"${runner[@]}" go test -vet=off -tags workers -count 1 -parallel 3 -timeout 40m ./tools/e2e/workers "$@"

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/testing/wan"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
+	"raftboard/jepsen/wan"
 	"raftboard/jepsen/workload"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/internal/testing/wan"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/suite"
+	"raftboard/jepsen/wan"
 	"raftboard/node"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/testing/wan"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted/table"
+	"raftboard/jepsen/wan"
 	"raftboard/jepsen/workload"
 	"raftboard/node"
 	"raftboard/transport"

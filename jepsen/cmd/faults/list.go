@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/internal/testing/wan"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted/table"
 	"raftboard/jepsen/suite"
+	"raftboard/jepsen/wan"
 	"raftboard/jepsen/workload"
 )
 

@@ -43,7 +43,7 @@ func Points() []Point {
 	}
 }
 
-// LandingPoints names the points of a worker under "work --git". The tests of internal/e2e/landing strike at each.
+// LandingPoints names the points of a worker under "work --git". The tests of tools/e2e/landing strike at each.
 func LandingPoints() []string {
 	return list("land.prepared", "land.committed", "land.secured", "land.locked", "land.proposed", "land.checked", "land.pushed",
 		"land.completed", "land.published", "land.saving")

@@ -338,8 +338,8 @@ func rework() []Mutant {
 func landing() []Mutant {
 	return []Mutant{
 		{Name: "M63", What: "a worker pushes to the branch before it completes the item", Where: "cmd/raftboard/internal/land/line.go",
-			Fires: list("once", "fenced"), Driver: Test, Test: "-tags deploy ./internal/e2e/landing -run EachStep/M63"},
+			Fires: list("once", "fenced"), Driver: Test, Test: "-tags deploy ./tools/e2e/landing -run EachStep/M63"},
 		{Name: "M65", What: "an item lands on a predecessor that failed", Where: "cmd/raftboard/internal/land/line.go",
-			Fires: list("checked", "fenced"), Driver: Test, Test: "-tags deploy ./internal/e2e/landing -run EachStep/M65"},
+			Fires: list("checked", "fenced"), Driver: Test, Test: "-tags deploy ./tools/e2e/landing -run EachStep/M65"},
 	}
 }
