@@ -149,27 +149,27 @@ func mayImport() map[string][]string {
 		"transport/internal/httpport":    serverParts("member", "wire", "auth", "service", "watch", "attachments"),
 		"transport/internal/grpcapi":     serverParts("member", "wire", "auth", "query", "service", "watch", "peer", "attachments"),
 
-		"internal/fsm/attemptreads":    {"fsm/pb", "fsm/state", "fsm/board", "fsm/insight", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
-		"internal/fsm/triggercause":    {"fsm/pb", "fsm/state"},
-		"internal/fsm/inbox":           {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo"},
-		"internal/fsm/attempts":        {"fsm/pb", "fsm/state", "internal/fsm/logtail", "internal/fsm/leaseinfo", "internal/fsm/retryfor"},
-		"internal/fsm/retryfor":        {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo"},
-		"fsm/internal/stored":          {"fsm/pb", "fsm/state"},
-		"internal/fsm/attachname":      {},
-		"internal/fsm/journal":         {},
-		"internal/fsm/values":          {},
-		"internal/fsm/triggerinput":    {},
-		"fsm/internal/filelist":        {"fsm/pb", "internal/fsm/attachname"},
-		"internal/fsm/lineage":         {"fsm/pb"},
-		"internal/fsm/stall":           {"fsm/pb", "internal/fsm/leaseinfo"},
-		"internal/format/budgettext":   {"fsm/pb", "internal/format/units"},
-		"internal/format/marktext":     {"fsm/pb", "internal/fsm/lineage"},
-		"internal/fsm/leaseinfo":       {"fsm/pb"},
-		"internal/fsm/reasons":         {"internal/fsm/leaseinfo"},
-		"internal/fsm/question":        {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo", "internal/fsm/lineage"},
-		"internal/fsm/dayhistory":      {"fsm/pb"},
-		"fsm/internal/trigger":         {"fsm/pb", "internal/format/duetime", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
-		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
+		"internal/fsm/attemptreads":  {"fsm/pb", "fsm/state", "fsm/board", "fsm/insight", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
+		"internal/fsm/triggercause":  {"fsm/pb", "fsm/state"},
+		"internal/fsm/inbox":         {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo"},
+		"internal/fsm/attempts":      {"fsm/pb", "fsm/state", "internal/fsm/logtail", "internal/fsm/leaseinfo", "internal/fsm/retryfor"},
+		"internal/fsm/retryfor":      {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo"},
+		"fsm/internal/stored":        {"fsm/pb", "fsm/state"},
+		"internal/fsm/attachname":    {},
+		"internal/fsm/journal":       {},
+		"internal/fsm/values":        {},
+		"internal/fsm/triggerinput":  {},
+		"fsm/internal/filelist":      {"fsm/pb", "internal/fsm/attachname"},
+		"internal/fsm/lineage":       {"fsm/pb"},
+		"internal/fsm/stall":         {"fsm/pb", "internal/fsm/leaseinfo"},
+		"internal/format/budgettext": {"fsm/pb", "internal/format/units"},
+		"internal/format/marktext":   {"fsm/pb", "internal/fsm/lineage"},
+		"internal/fsm/leaseinfo":     {"fsm/pb"},
+		"internal/fsm/reasons":       {"internal/fsm/leaseinfo"},
+		"internal/fsm/question":      {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo", "internal/fsm/lineage"},
+		"internal/fsm/dayhistory":    {"fsm/pb"},
+		"fsm/internal/trigger":       {"fsm/pb", "internal/format/duetime", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
+		"gateway/gatewaytest":        {"client", "fsm/pb", "transport"},
 
 		"tools/e2e/replace": {"client", "fsm/pb", "transport/pb", "transport/certs", "deploy/localcluster"},
 
@@ -279,10 +279,10 @@ func TestNodeKnowsNoWire(t *testing.T) {
 
 func TestProductionImportsNoTestSupport(t *testing.T) {
 	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest",
-		module + "/internal/gateway/gatewaytest", module + "/internal/testing/testgc", module + "/internal/testing/needs",
+		module + "/gateway/gatewaytest", module + "/internal/testing/testgc", module + "/internal/testing/needs",
 		module + "/internal/testing/memfile", module + "/client/typed/boardtest", "testing"}
 	for _, s := range sources(t) {
-		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "internal/gateway/gatewaytest", "internal/testing/needs", "client/typed/boardtest", "jepsen") {
+		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "gateway/gatewaytest", "internal/testing/needs", "client/typed/boardtest", "jepsen") {
 			continue
 		}
 		for _, path := range s.imports() {
@@ -401,7 +401,7 @@ func TestNoTestSleepsOnRealTimeOrIsSkipped(t *testing.T) {
 		}
 		virtual := strings.Contains(s.text, "synctest") || strings.Contains(s.text, "clustertest") || strings.Contains(s.text, "nodetest")
 		// In these two packages, the helpers run, runCluster and runWithTLS start a cluster on virtual time.
-		hasHelpers := strings.HasPrefix(s.path, "internal/gateway/httpapi/") || strings.HasPrefix(s.path, "internal/gateway/toolset/")
+		hasHelpers := strings.HasPrefix(s.path, "gateway/httpapi/") || strings.HasPrefix(s.path, "gateway/toolset/")
 		virtual = virtual || hasHelpers && regexp.MustCompile(`\trun(Cluster|WithTLS)?\(t, `).MatchString(s.text)
 		if strings.Contains(s.text, "time.Sleep(") && !virtual {
 			t.Errorf("%s sleeps outside virtual time", s.path)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"raftboard/internal/gateway/gatewaytest"
+	"raftboard/gateway/gatewaytest"
 	"raftboard/transport/clustertest"
 )
 

@@ -61,7 +61,7 @@ notices() {
   licences "Go $(go env GOVERSION)" "$(go env GOROOT)" -maxdepth 1
   go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/raftboard | sort -u |
     while read -r module release dir; do licences "$module@$release" "$dir"; done
-  licences "the dashboard's libraries" internal/gateway/ui
+  licences "the dashboard's libraries" gateway/ui
 }
 
 # stage DIR fills a folder with the binary, the clients for Python and TypeScript, the manual and the files that the manual links to.

@@ -14,7 +14,7 @@ cd "$(dirname "$0")/.."
 python_tools
 npm_tools ui
 root=$PWD
-ui=$root/internal/gateway/ui
+ui=$root/gateway/ui
 
 # Node looks for packages beside the script, and they must stay out of the repository.
 work=$(mktemp -d)
@@ -53,10 +53,10 @@ lint)
   echo 'export { default } from "htm";' >ui/static/third_party/htm.d.ts
   strict=(--noEmit --strict --skipLibCheck --target es2024 --module preserve)
   # types.d.ts imports the generated types by a relative path, so both need their places in the repository.
-  mkdir -p tree/internal/gateway tree/client/typescript/src
-  cp -r ui tree/internal/gateway
+  mkdir -p tree/gateway tree/client/typescript/src
+  cp -r ui tree/gateway
   cp "$root/client/typescript/src/openapi.ts" tree/client/typescript/src
-  tsc "${strict[@]}" --allowJs --checkJs tree/internal/gateway/ui/{types.d.ts,static/app.js}
+  tsc "${strict[@]}" --allowJs --checkJs tree/gateway/ui/{types.d.ts,static/app.js}
   tsc "${strict[@]}" --allowImportingTsExtensions --types node ./*.ts
   biome ci --error-on-warnings --colors=off
   ;;

@@ -16,7 +16,7 @@ import (
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
 
-	"raftboard/internal/gateway"
+	"raftboard/gateway"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )

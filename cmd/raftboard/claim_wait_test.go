@@ -17,7 +17,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/gatewaytest"
+	"raftboard/gateway/gatewaytest"
 	"raftboard/internal/system/concurrent"
 	"raftboard/transport/clustertest"
 )

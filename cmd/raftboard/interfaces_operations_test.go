@@ -19,8 +19,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/httpapi"
-	"raftboard/internal/gateway/toolset"
+	"raftboard/gateway/httpapi"
+	"raftboard/gateway/toolset"
 	wirepb "raftboard/transport/pb"
 )
 

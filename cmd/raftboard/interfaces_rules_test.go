@@ -24,7 +24,7 @@ import (
 	"raftboard/cmd/raftboard/internal/server"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/gateway"
+	"raftboard/gateway"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 )

@@ -6,7 +6,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/manual"
-	"raftboard/internal/errors/meant"
+	"raftboard/gateway/meant"
 )
 
 func TestEveryWordOfAnotherToolLeadsToALineThatParses(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/bench"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/mcp"
+	"raftboard/gateway/mcp"
 	"raftboard/internal/system/concurrent"
 )
 

@@ -13,7 +13,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/gatewaytest"
+	"raftboard/gateway/gatewaytest"
 	"raftboard/transport/clustertest"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/fsm"
-	"raftboard/internal/gateway"
+	"raftboard/gateway"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted"

@@ -1,5 +1,5 @@
 // Code generated from /openapi.json. DO NOT EDIT.
-// To update it, run: go test ./internal/gateway/httpapi -run TestTypeScriptTypes -update
+// To update it, run: go test ./gateway/httpapi -run TestTypeScriptTypes -update
 
 export type ActivityPoint = {
   time: string;

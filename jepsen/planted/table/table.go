@@ -195,7 +195,7 @@ func medium() []Mutant {
 // gateway are the bugs of the HTTP face.
 func gateway() []Mutant {
 	return []Mutant{
-		{Name: "M43", What: "a claim over HTTP drops its Idempotency-Key", Where: "internal/gateway/lease/claim.go",
+		{Name: "M43", What: "a claim over HTTP drops its Idempotency-Key", Where: "gateway/lease/claim.go",
 			Workloads: list("work-http", "lease-http"), Nemeses: list("kill"), Fires: list("S1", "R3"), Driver: Sim},
 	}
 }

@@ -10,8 +10,8 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/gateway/lease"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/gateway/lease"
 )
 
 // This file decides whom the bridge acts as. The bridge is "raftboard mcp", which an agent's host starts as its MCP server.

@@ -14,8 +14,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/gateway/mcp"
-	"raftboard/internal/gateway/toolset"
+	"raftboard/gateway/mcp"
+	"raftboard/gateway/toolset"
 	"raftboard/internal/login/invite"
 )
 

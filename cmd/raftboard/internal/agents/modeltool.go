@@ -9,8 +9,8 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/internal/gateway/lease"
-	"raftboard/internal/gateway/toolset"
+	"raftboard/gateway/lease"
+	"raftboard/gateway/toolset"
 	"raftboard/internal/model/modeltext"
 )
 

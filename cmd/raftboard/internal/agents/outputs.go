@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/toolset"
+	"raftboard/gateway/toolset"
 )
 
 // outputs uploads the files in RAFTBOARD_OUT for the tool bb_finish. An agent's host aborts a tool call after about a minute, so the

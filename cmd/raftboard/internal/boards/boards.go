@@ -16,9 +16,9 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/gateway/toolset"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/units"
-	"raftboard/internal/gateway/toolset"
 )
 
 type app struct {

@@ -21,7 +21,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/hook"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/gateway"
+	"raftboard/gateway"
 	"raftboard/internal/system/platform"
 	"raftboard/node"
 	"raftboard/node/tracefile"

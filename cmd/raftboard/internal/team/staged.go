@@ -13,8 +13,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/gitrepo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/gateway/lease"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/gateway/lease"
 	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )

@@ -13,8 +13,8 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/gateway/lease"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/gateway/lease"
 )
 
 func (a *app) progressCommand() *cobra.Command {

@@ -14,8 +14,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/lease"
-	"raftboard/internal/gateway/toolset"
+	"raftboard/gateway/lease"
+	"raftboard/gateway/toolset"
 )
 
 // This file deals with commands that complete or fail their items themselves, as coding agents do under

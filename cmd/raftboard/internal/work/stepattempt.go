@@ -6,7 +6,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/lease"
+	"raftboard/gateway/lease"
 	"raftboard/internal/worker/steps"
 )
 

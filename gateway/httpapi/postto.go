@@ -1,0 +1,81 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/gateway/lease"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/worker/posts"
+)
+
+// toQueue has the members of a post whose keys the node generates.
+type toQueue struct {
+	To            *string `json:"to" doc:"Instead of key: a queue, such as emails. Each item gets a new key below it, which sorts by time."`
+	Call          string  `json:"call" doc:"With to and lease: a text that tells this post from the job's equal ones, such as its number. A later attempt that sends it with the same items gets the same keys, and posts nothing."`
+	RepostRemoved bool    `json:"repost_removed" doc:"With call: post an item again if it was removed since an earlier attempt posted it."`
+}
+
+// post sends the items to the queue in.To. held is the lease of the job that posts them, or nil.
+// single says that the request had one item rather than a list, so the answer needs no list of keys.
+func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, single bool) (jsonform.Object, error) {
+	ctx := q.ctx
+	switch {
+	case in.To == nil:
+		return nil, badRequest("call", `leave out call, and send "accept_identical":true`, "call is for a post with to")
+	case op.SkipExisting, op.AcceptIdentical, op.Backlog != nil:
+		return nil, badRequest("to", "leave them out; to repeat the request safely, send the header Idempotency-Key",
+			"with to, every key is new, so skip_existing, accept_identical and backlog do not apply")
+	case held != nil:
+		job := jobOf(held, op)
+		if in.Call != "" {
+			job.Call = func(context.Context, string) (string, error) { return in.Call, nil }
+		}
+		ctx = posts.WithJob(ctx, job)
+	case in.Call != "":
+		return nil, badRequest("call", "add ?lease=$RAFTBOARD_LEASE; outside a job, send the header Idempotency-Key instead", "call needs the lease of a job")
+	}
+	keys, res, err := q.board.PostTo(ctx, *in.To, op.Items, client.PostToOptions{RepostRemoved: in.RepostRemoved, Child: op.Children})
+	return postedKeys(keys, res, err, single)
+}
+
+// postNamed sends children to which their job has given a name, with their own keys or to the queue in.To.
+func (in toQueue) postNamed(q *request, name string, op *boardpb.Enqueue, held *lease.Handle, single bool) (jsonform.Object, error) {
+	allowsRepeats := op.SkipExisting || op.AcceptIdentical || op.Backlog != nil
+	queue := ""
+	switch {
+	case !op.Children:
+		return nil, badRequest("name", `add "child":true, or give the item a "key" instead`, "only a post of children has a name")
+	case allowsRepeats, in.Call != "", in.RepostRemoved:
+		return nil, badRequest("name", "leave them out", "the name identifies the post, so skip_existing, accept_identical, backlog, call and repost_removed do not apply")
+	case in.To != nil:
+		queue = *in.To
+	}
+	keys, res, err := q.board.PostNamed(posts.WithJob(q.ctx, jobOf(held, op)), name, queue, op.Items)
+	return postedKeys(keys, res, err, single)
+}
+
+func jobOf(held *lease.Handle, op *boardpb.Enqueue) *posts.Job {
+	return &posts.Job{Lease: held.Ref(), Loop: held.Loop, Step: func(context.Context) string { return op.Step }}
+}
+
+// isEarly tells whether the board has refused a new child only for now.
+func isEarly(err error) bool {
+	refusal, is := errors.AsType[*client.Error](err)
+	return is && refusal.Result.GetField() == leaseinfo.FieldCatchingUp
+}
+
+func postedKeys(keys []string, res *boardpb.Result, err error, single bool) (jsonform.Object, error) {
+	if err != nil {
+		return nil, err
+	}
+	posted := client.Posted{New: int(res.Tally.GetPosted()), Existing: int(res.Tally.GetExisting())}
+	answer := append(jsonform.Result(res), jsonform.Posted(len(keys), posted)...)
+	if !single {
+		answer.Add("keys", keys)
+	}
+	return answer, nil
+}

@@ -1,0 +1,175 @@
+package mcp
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/gateway/toolset"
+	"raftboard/internal/model/modeltext"
+)
+
+// describeWithin limits the read of a board's settings. A host (an MCP client) wants the tools listed within ten seconds, and a dead
+// cluster must not use those up. A bridge, which is this server run on the agent's machine instead of in a node, gets twice the time
+// if it has reached a node, because the nodes may be far away.
+const describeWithin = 2 * time.Second
+
+// A session is the caller behind a request. The context carries it, so that all callers share one server.
+type session struct {
+	agent    toolset.Agent
+	endCalls context.Context // its end cancels the running calls
+	endWaits context.Context // its end cancels the calls that wait; if it is nil, endCalls does that too
+	keeper   *keeper         // renews the leases of a bridge's agent; nil at a node
+
+	credentialNote string      // see Bridge
+	reached        atomic.Bool // the bridge has had a connection to a node
+
+	// A caller gets the guide to the board only once. A node notes that in guided, under the caller's guideID. A bridge has only
+	// one caller, so there guided is nil, and hadGuide notes it.
+	guided   *guided
+	guideID  guideID
+	hadGuide atomic.Bool
+}
+
+type sessionKey struct{}
+
+func (s *session) in(ctx context.Context) context.Context {
+	return context.WithValue(ctx, sessionKey{}, s)
+}
+
+func sessionOf(ctx context.Context) *session { return ctx.Value(sessionKey{}).(*session) }
+
+// answer runs a tool for a model, and adds the news to the answer.
+func (s *session) answer(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
+	ctx, cancel := s.during(ctx, name, input)
+	defer cancel()
+	// WithNews returns an error only if the function below does, and that one never does.
+	seen, _ := s.agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) {
+		seen := s.call(ctx, catalog, name, input)
+		if s.keeper != nil && name == "bb_claim" && seen.Outcome == "timeout" {
+			seen.Text += s.keeper.stillHeld(ctx)
+		}
+		return seen, nil
+	})
+	return seen
+}
+
+// during returns the context of one call, which also ends with the session.
+func (s *session) during(ctx context.Context, name string, input []byte) (context.Context, context.CancelFunc) {
+	end := s.endCalls
+	if s.endWaits != nil && toolset.Waits(name, input) {
+		end = s.endWaits
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(end, cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
+// call runs a tool, and words every failure for the model.
+func (s *session) call(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
+	ctx, cancel := s.during(ctx, name, input)
+	defer cancel()
+	seen, err := catalog.Call(ctx, &s.agent, name, input)
+	if err != nil {
+		seen = toolset.Explain(name, err)
+	}
+	if errors.Is(err, client.ErrUnauthenticated) && s.credentialNote != "" {
+		seen.Text += "\nTell your user that " + s.credentialNote
+	}
+	return seen
+}
+
+// settings returns nil if the board cannot be read. The agent then gets every tool and general
+// instructions, and its first call says what is wrong.
+func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
+	ctx, cancel := context.WithTimeout(ctx, 2*describeWithin)
+	defer cancel()
+	defer time.AfterFunc(describeWithin, func() {
+		if !s.reached.Load() {
+			cancel()
+		}
+	}).Stop()
+	answer, _, _ := s.agent.Client.BoardOf(s.agent.Board, "").Describe(ctx, client.ReadOptions{})
+	return answer.GetHead().GetSettings()
+}
+
+func (s *session) instructions(ctx context.Context) string {
+	if s.agent.Item != nil {
+		return s.itemInstructions(nil) // the first answer adds the board's keys
+	}
+	return modeltext.Instructions(s.agent.Board, s.agent.Principal, s.settings(ctx))
+}
+
+func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.Server {
+	server := sdk.NewServer(&sdk.Implementation{Name: "raftboard", Version: version}, &sdk.ServerOptions{
+		// Empty capabilities promise no logging and no notifications.
+		Capabilities: &sdk.ServerCapabilities{Tools: &sdk.ToolCapabilities{}, Resources: &sdk.ResourceCapabilities{}, Prompts: &sdk.PromptCapabilities{}},
+		// A shared cache would show one caller's board to another.
+		SetCacheable: func(_ context.Context, _ sdk.Request, c *sdk.Cacheable) { *c = sdk.Cacheable{CacheScope: "private"} },
+	})
+	for _, t := range set.Tools() {
+		server.AddTool(describeTool(t), func(ctx context.Context, req *sdk.CallToolRequest) (*sdk.CallToolResult, error) {
+			s := sessionOf(ctx)
+			if s.keeper != nil {
+				s.keeper.called()
+			}
+			seen := s.answer(ctx, catalog, t.Name, req.Params.Arguments)
+			s.addGuide(ctx, seen, set)
+			// The result has no structured content. Some hosts would show that in place of the text, and so drop the tags that quote
+			// other agents.
+			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: seen.Text}}, IsError: toolset.Failed(t.Name, seen)}, nil
+		})
+	}
+	addResources(server, catalog)
+	// Some hosts ignore a server's instructions, so we offer them as a prompt too.
+	server.AddPrompt(&sdk.Prompt{Name: "instructions", Description: "How to work on this board"},
+		func(ctx context.Context, _ *sdk.GetPromptRequest) (*sdk.GetPromptResult, error) {
+			s := sessionOf(ctx)
+			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: s.guide(s.settings(ctx), set)}}}}, nil
+		})
+	server.AddReceivingMiddleware(fitToBoard(set), serveHook(answerHook))
+	return server
+}
+
+func describeTool(t toolset.Tool) *sdk.Tool {
+	reads := t.Effect == toolset.Reads
+	tool := &sdk.Tool{Name: t.Name, Description: t.Description, InputSchema: t.InputSchema, Annotations: &sdk.ToolAnnotations{
+		ReadOnlyHint: reads, IdempotentHint: reads, DestructiveHint: new(t.Effect == toolset.Replaces), OpenWorldHint: new(false)}}
+	switch t.Name {
+	case "bb_search", "bb_view", "bb_claim", "bb_finish": // Claude Code loads the others when the model searches for them
+		tool.Meta = sdk.Meta{"anthropic/alwaysLoad": true}
+	}
+	return tool
+}
+
+// fitToBoard adds the instructions for the caller's board, and lists the tools as that board offers them.
+func fitToBoard(set toolset.Set) sdk.Middleware {
+	return func(next sdk.MethodHandler) sdk.MethodHandler {
+		return func(ctx context.Context, method string, req sdk.Request) (sdk.Result, error) {
+			result, err := next(ctx, method, req)
+			if err != nil {
+				return nil, err
+			}
+			switch s := sessionOf(ctx); result := result.(type) {
+			case *sdk.InitializeResult:
+				result.Instructions = s.instructions(ctx)
+			case *sdk.DiscoverResult:
+				result.Instructions = s.instructions(ctx)
+			case *sdk.ListToolsResult:
+				result.Tools = []*sdk.Tool{}
+				for _, t := range set.OfferedBy(s.settings(ctx)) {
+					result.Tools = append(result.Tools, describeTool(t))
+				}
+				slices.SortFunc(result.Tools, func(a, b *sdk.Tool) int { return strings.Compare(a.Name, b.Name) })
+			}
+			return result, nil
+		}
+	}
+}
