@@ -16,8 +16,8 @@ func TestPackagesDoNotCompileLargeGenericTypesAgain(t *testing.T) {
 	needs.Programs(t, "go")
 	const wrap = "give the container a type in fsm/state/containers.go"
 	for _, c := range []struct{ generic, method, owner, user, advice string }{
-		{"a B-tree", "PopMax", "./fsm/state", "./fsm/internal/stored", wrap},
-		{"an ordered.List", "runFor", "./fsm/state", "./fsm/internal/stored", wrap},
+		{"a B-tree", "PopMax", "./fsm/state", "./fsm/stored", wrap},
+		{"an ordered.List", "runFor", "./fsm/state", "./fsm/stored", wrap},
 		{"a B-tree's node", "updateCount", "./fsm/state", "./transport/internal/member", "see fsm/state/view_trees.go"},
 		{"the states of a record", "replacedAt", "./fsm/state", "./transport/internal/member", "name them only in functions, not in methods"},
 		{"a sync.Map", "CompareAndDelete", "sync", "./internal/messages/readmarks", "keep it out of the fields of the client"},

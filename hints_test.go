@@ -43,7 +43,7 @@ func TestTheStateMachineWordsNoShellCommand(t *testing.T) {
 		if s.test || !within(s.dir, "fsm") || s.path == "fsm/pb/backup.go" { // package hint imports that one, and a backup has no route
 			continue
 		}
-		if s.path == "fsm/internal/trigger/stall.go" { // a notice is stored, so its words must not follow the table of actions
+		if s.path == "fsm/trigger/stall.go" { // a notice is stored, so its words must not follow the table of actions
 			continue
 		}
 		for _, text := range literalsIn(s.file) {

@@ -97,29 +97,29 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"fsm/internal":             {},
 		"fsm/pb":                   {},
-		"internal/format/duetime":  {},
+		"fsm/duetime":              {},
 		"internal/schedule":        {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/state":                {"internal/format/duetime", "fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/attachname", "internal/fsm/lineage", "internal/fsm/stall", "internal/fsm/journal", "internal/fsm/values"},
-		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/fsm/attachname", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/retryfor", "internal/fsm/leaseinfo", "internal/fsm/lineage", "internal/fsm/question", "internal/fsm/reasons", "internal/fsm/stall", "internal/format/marktext", "internal/fsm/triggercause", "internal/format/budgettext"},
+		"fsm/state":                {"fsm/duetime", "fsm/pb", "fsm/budget", "fsm/triggerinput", "fsm/leaseinfo", "fsm/dayhistory", "fsm/attachname", "fsm/lineage", "fsm/stall", "fsm/journal", "fsm/values"},
+		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/budget", "fsm/attachname", "fsm/attempts", "fsm/counts", "fsm/retryfor", "fsm/leaseinfo", "fsm/lineage", "fsm/question", "fsm/reasons", "fsm/stall", "fsm/marktext", "fsm/triggercause", "internal/format/budgettext"},
 		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
 		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/steer":                {"fsm/pb", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/internal/budget", "internal/fsm/attempts", "internal/fsm/lineage", "internal/format/budgettext"},
-		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/question", "internal/fsm/reasons"},
-		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
+		"fsm/steer":                {"fsm/pb", "fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/budget", "fsm/attempts", "fsm/lineage", "internal/format/budgettext"},
+		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/attempts", "fsm/leaseinfo", "fsm/dayhistory", "fsm/question", "fsm/reasons"},
+		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "fsm/inbox", "fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/leaseinfo", "internal/fsm/values"},
-		"node":                     {"fsm", "internal/schedule", "internal/system/platform", "internal/errors/notready", "internal/fsm/values", "internal/system/valuefile"},
+		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "fsm/attempts", "fsm/counts", "fsm/leaseinfo", "fsm/values"},
+		"node":                     {"fsm", "internal/schedule", "internal/system/platform", "internal/errors/notready", "fsm/values", "internal/system/valuefile"},
 		"node/nodetest":            {"fsm", "node", "internal/testing/memfile"},
 		"transport/pb":             {"fsm/pb"},
 		"transport/certs":          {}, // the client needs it too
 		"transport":                {"fsm", "node", "transport/pb"},
-		"transport/metrics":        {"fsm", "node", "transport/pb", "internal/fsm/attemptreads"},
+		"transport/metrics":        {"fsm", "node", "transport/pb", "fsm/attemptreads"},
 		"client":                   {"fsm/pb", "transport/pb", "transport/certs"},
 		"cmd":                      {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
 		"jepsen":                   {"fsm", "node", "transport", "client", "jepsen"},
 		"internal/testing/planted": {}, // it knows no room of the product
-		"internal/fsm/counts":      {"fsm/pb"},
-		"internal/fsm/logtail":     {"fsm/pb"},
+		"fsm/counts":               {"fsm/pb"},
+		"fsm/logtail":              {"fsm/pb"},
 		"internal/errors/hint":     {"fsm/pb"},
 		"deploy":                   {},
 		"tools/e2e":                {},
@@ -136,7 +136,7 @@ func mayImport() map[string][]string {
 		"transport/internal/wire":        serverParts(),
 		"transport/internal/anykey":      {"fsm"},
 		"transport/internal/rank":        {},
-		"transport/internal/query":       append(serverParts("rank", "anykey"), "internal/fsm/lineage", "internal/fsm/leaseinfo", "internal/fsm/attemptreads", "internal/fsm/inbox", "internal/fsm/journal", "internal/fsm/question", "internal/fsm/triggercause"),
+		"transport/internal/query":       append(serverParts("rank", "anykey"), "fsm/lineage", "fsm/leaseinfo", "fsm/attemptreads", "fsm/inbox", "fsm/journal", "fsm/question", "fsm/triggercause"),
 		"transport/internal/auth":        serverParts("member"),
 		"transport/internal/monitor":     serverParts("member", "wire", "query", "backups", "attachments"),
 		"transport/internal/blob":        serverParts(),
@@ -149,26 +149,26 @@ func mayImport() map[string][]string {
 		"transport/internal/httpport":    serverParts("member", "wire", "auth", "service", "watch", "attachments"),
 		"transport/internal/grpcapi":     serverParts("member", "wire", "auth", "query", "service", "watch", "peer", "attachments"),
 
-		"internal/fsm/attemptreads":  {"fsm/pb", "fsm/state", "fsm/board", "fsm/insight", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
-		"internal/fsm/triggercause":  {"fsm/pb", "fsm/state"},
-		"internal/fsm/inbox":         {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo"},
-		"internal/fsm/attempts":      {"fsm/pb", "fsm/state", "internal/fsm/logtail", "internal/fsm/leaseinfo", "internal/fsm/retryfor"},
-		"internal/fsm/retryfor":      {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo"},
-		"fsm/internal/stored":        {"fsm/pb", "fsm/state"},
-		"internal/fsm/attachname":    {},
-		"internal/fsm/journal":       {},
-		"internal/fsm/values":        {},
-		"internal/fsm/triggerinput":  {},
-		"fsm/internal/filelist":      {"fsm/pb", "internal/fsm/attachname"},
-		"internal/fsm/lineage":       {"fsm/pb"},
-		"internal/fsm/stall":         {"fsm/pb", "internal/fsm/leaseinfo"},
+		"fsm/attemptreads":           {"fsm/pb", "fsm/state", "fsm/board", "fsm/insight", "fsm/attempts", "fsm/leaseinfo"},
+		"fsm/triggercause":           {"fsm/pb", "fsm/state"},
+		"fsm/inbox":                  {"fsm/pb", "fsm/state", "fsm/leaseinfo"},
+		"fsm/attempts":               {"fsm/pb", "fsm/state", "fsm/logtail", "fsm/leaseinfo", "fsm/retryfor"},
+		"fsm/retryfor":               {"fsm/pb", "fsm/state", "fsm/leaseinfo"},
+		"fsm/stored":                 {"fsm/pb", "fsm/state"},
+		"fsm/attachname":             {},
+		"fsm/journal":                {},
+		"fsm/values":                 {},
+		"fsm/triggerinput":           {},
+		"fsm/filelist":               {"fsm/pb", "fsm/attachname"},
+		"fsm/lineage":                {"fsm/pb"},
+		"fsm/stall":                  {"fsm/pb", "fsm/leaseinfo"},
 		"internal/format/budgettext": {"fsm/pb", "internal/format/units"},
-		"internal/format/marktext":   {"fsm/pb", "internal/fsm/lineage"},
-		"internal/fsm/leaseinfo":     {"fsm/pb"},
-		"internal/fsm/reasons":       {"internal/fsm/leaseinfo"},
-		"internal/fsm/question":      {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo", "internal/fsm/lineage"},
-		"internal/fsm/dayhistory":    {"fsm/pb"},
-		"fsm/internal/trigger":       {"fsm/pb", "internal/format/duetime", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
+		"fsm/marktext":               {"fsm/pb", "fsm/lineage"},
+		"fsm/leaseinfo":              {"fsm/pb"},
+		"fsm/reasons":                {"fsm/leaseinfo"},
+		"fsm/question":               {"fsm/pb", "fsm/state", "fsm/leaseinfo", "fsm/lineage"},
+		"fsm/dayhistory":             {"fsm/pb"},
+		"fsm/trigger":                {"fsm/pb", "fsm/duetime", "fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/triggerinput", "fsm/lineage", "fsm/attempts", "fsm/stall", "internal/format/budgettext"},
 		"gateway/gatewaytest":        {"client", "fsm/pb", "transport"},
 
 		"tools/e2e/replace": {"client", "fsm/pb", "transport/pb", "transport/certs", "deploy/localcluster"},
@@ -205,8 +205,8 @@ func ofStateMachine(dir string) bool {
 
 // sharedWithClients names the rules of the state machine that need no state, so that any package may apply them.
 func sharedWithClients(dir string) bool {
-	return within(dir, "internal/fsm/counts", "internal/fsm/logtail", "internal/fsm/attachname", "internal/fsm/triggerinput", "internal/fsm/leaseinfo",
-		"internal/fsm/reasons", "internal/fsm/values")
+	return within(dir, "fsm/counts", "fsm/logtail", "fsm/attachname", "fsm/triggerinput", "fsm/leaseinfo",
+		"fsm/reasons", "fsm/values")
 }
 
 func TestImportsGoOneWay(t *testing.T) {
@@ -251,7 +251,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fsm", "internal/model/fence", "internal/format/duetime", hints) {
+		if s.test || !within(s.dir, "fsm", "internal/fsm", "internal/model/fence", "fsm/duetime", hints) {
 			continue
 		}
 		for _, path := range s.imports() {

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"syscall"
 
+	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/worker/attachfile"
 	"raftboard/internal/worker/diskname"

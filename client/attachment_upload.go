@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"

@@ -5,8 +5,8 @@ import (
 	"context"
 	"path/filepath"
 
+	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/worker/attachfile"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/errcode"
-	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/worker/attachfile"
 	"raftboard/internal/worker/diskname"

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/units"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/worker/kept"
 )
 

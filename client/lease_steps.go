@@ -8,9 +8,9 @@ import (
 	"os"
 	"time"
 
+	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/fsm/counts"
 	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
 	"raftboard/internal/worker/workerlimit"

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"raftboard/fsm/counts"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/counts"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
 )

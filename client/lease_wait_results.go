@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"raftboard/internal/format/marktext"
+	"raftboard/fsm/marktext"
 	"raftboard/internal/keys/keyset"
 	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"

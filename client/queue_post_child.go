@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"

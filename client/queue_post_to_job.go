@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/keys/itemname"
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/worker/posts"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/partway"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/keys/subkey"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/keys/subkey"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/model/tooldef"

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/keys/subkey"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/worker/failkind"

@@ -9,9 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/worker/workerlimit"
 )

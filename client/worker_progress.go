@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/worker/diskname"
 	wirepb "raftboard/transport/pb"
 )

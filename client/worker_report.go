@@ -11,8 +11,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/counts"
 	"raftboard/internal/worker/joblog"
 	"raftboard/internal/worker/secrets"
 )

@@ -30,10 +30,10 @@
 // fsm/state, the messages in fsm/pb, and what an agent is shown in fsm/view. The stories in
 // testdata are the specification: read them first.
 //
-// An entry has one budget for the work that grows with the state (fsm/internal/budget). A commit stores what does
+// An entry has one budget for the work that grows with the state (fsm/budget). A commit stores what does
 // not fit as a follow-up, and followup.go does it in later entries.
 //
-// Before a commit ends, fsm/internal/trigger compares its events with the triggers and posts their items.
+// Before a commit ends, fsm/trigger compares its events with the triggers and posts their items.
 //
 // A work batch is one command whose steps each take a rev of their own: worker_batch.go runs them, and
 // decode_batch.go reads them.

@@ -2,10 +2,10 @@ package fsm
 
 import (
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/trigger"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/steer"
+	"raftboard/fsm/trigger"
 )
 
 // A log entry has a work budget. Work that does not fit, such as unblocking the many dependents of one item, is stored as

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )

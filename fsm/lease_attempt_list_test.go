@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
+	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/attempts"
 	"raftboard/fsm/board"
 	"raftboard/fsm/insight"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attemptreads"
-	"raftboard/internal/fsm/attempts"
 )
 
 // tryItem makes attempts at claims/0. Each runs the operations, which are formats for its generation.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // withGradedChild has a done job whose done child, claims/ask/old, has been graded by a trigger's item.

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 )
 
 var runWalks = flag.Uint64("run-walks", 8, "seeds of the random model of runs whose results are withdrawn")

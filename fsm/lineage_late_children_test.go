@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/lineage"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/lineage"
 )
 
 // betweenTwoPosts has a running job whose first part is done, and a sum that is ready because of that.

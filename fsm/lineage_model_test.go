@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )

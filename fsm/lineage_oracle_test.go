@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 // The properties of a board on which everything is switched on. They hold from feature level 5 on.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 const sendBack = `op retry_items {items {pattern: %q statuses: ITEM_STATUS_DONE}}`

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 )
 
 // beforeSum is three done parts, and a sum of them that has not started.

@@ -8,9 +8,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 func pipelineAt(t testing.TB, level uint32, keepDone int, settings string) *queueRig {

@@ -3,9 +3,9 @@ package fsm
 import (
 	"testing"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 // withdrawnAtLevel6 has two done sums, one of an invalidated part and one of a part that was redone, and a ready item behind each.

@@ -9,11 +9,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/dayhistory"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attemptreads"
-	"raftboard/internal/fsm/dayhistory"
 )
 
 const wholeDayMs = dayhistory.Minutes * dayhistory.MinuteMs

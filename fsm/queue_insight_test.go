@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attemptreads"
 )
 
 // Groups are forgotten when there are too many. The large one comes last, when the table is full already.

@@ -13,7 +13,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 )
 
 var (

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // The board indexes the dependents with long lists of needs apart from the others.

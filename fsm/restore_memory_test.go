@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/internal/system/valuefile"
 	"raftboard/internal/testing/memfile"
 )

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 )
 
 // cleanupRecordBytes is what the runtime keeps outside the heap for each value in a store.

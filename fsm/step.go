@@ -6,17 +6,17 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/attempts"
 	"raftboard/fsm/board"
+	"raftboard/fsm/counts"
 	"raftboard/fsm/files"
-	"raftboard/fsm/internal/trigger"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
 	"raftboard/fsm/steer"
 	"raftboard/fsm/transcript"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/counts"
-	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/fsm/trigger"
 	"raftboard/internal/testing/planted"
 )
 

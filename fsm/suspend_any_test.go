@@ -3,8 +3,8 @@ package fsm
 import (
 	"testing"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 func TestAWaitForAnyItemRestsOnlyOnTheFirst(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/question"
+	"raftboard/fsm/question"
 )
 
 // runAgain begins the next attempt of claims/p.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 var waitWalks = flag.Uint64("wait-walks", 6, "seeds of the random model of waiting jobs")

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 const acceptItem = `op edit_items {items {pattern: %q} accept: true}`

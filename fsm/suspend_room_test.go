@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // crowdOfWaits is a cluster with a small memory budget, on which many jobs wait for one pattern. It checks the budget after

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 func (r *queueRig) signal(key, value string) *boardpb.Result {

@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // withParent is a board on which the job of claims/p runs.

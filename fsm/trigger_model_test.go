@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )

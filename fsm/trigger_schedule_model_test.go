@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/schedule"
 )

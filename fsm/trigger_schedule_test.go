@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/schedule"

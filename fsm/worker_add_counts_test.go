@@ -3,8 +3,8 @@ package fsm
 import (
 	"testing"
 
+	"raftboard/fsm/attemptreads"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attemptreads"
 )
 
 func TestLateCountsOfSixteenLostAttemptsReachTheSumsOnce(t *testing.T) {

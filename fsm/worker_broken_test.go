@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attemptreads"
 )
 
 // slot opens a loop of a worker. All workers share one name, as they do with one token.

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"raftboard/fsm/attemptreads"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attemptreads"
 )
 
 func TestAFailingWorkerProbesFromTheBackWithDoublingPauses(t *testing.T) {

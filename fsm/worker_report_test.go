@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"raftboard/fsm/attemptreads"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attemptreads"
 )
 
 func queueWithLogs(t *testing.T, items int) *queueRig {

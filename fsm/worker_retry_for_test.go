@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/retryfor"
 )
 
 const halfAnHourMs = 1_800_000

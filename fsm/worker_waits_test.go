@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/attemptreads"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attemptreads"
 )
 
 func TestARideOutIsListedExactlyWhileItHoldsALastAttemptBack(t *testing.T) {

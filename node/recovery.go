@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftboard/fsm"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 )
 
 // checkSnapshots restores the newest readable snapshot before raft starts, and makes sure that it

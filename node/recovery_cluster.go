@@ -14,7 +14,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/internal/system/platform"
 )
 

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"time"
 
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/system/valuefile"
 	"raftboard/internal/testing/planted"

@@ -13,8 +13,8 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/typed/internal/roundtrip"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
 

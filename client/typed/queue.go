@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
 

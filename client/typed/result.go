@@ -8,8 +8,8 @@ import (
 	"os"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/worker/resultwait"
 )
 

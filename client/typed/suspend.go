@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/typed/internal/roundtrip"
-	"raftboard/internal/format/marktext"
+	"raftboard/fsm/marktext"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/worker/workerlimit"
 )

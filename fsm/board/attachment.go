@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"raftboard/fsm/internal/filelist"
-	"raftboard/fsm/internal/stored"
+	"raftboard/fsm/filelist"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/fsm/stored"
 )
 
 // A version of a key can have files attached. The bytes are uploaded first, and the upload answers with a ticket: a

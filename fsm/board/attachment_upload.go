@@ -3,10 +3,10 @@ package board
 import (
 	"cmp"
 
-	"raftboard/fsm/internal/stored"
+	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attachname"
+	"raftboard/fsm/stored"
 )
 
 // constant: the operations on the records of the store of attachments.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 
+	"raftboard/fsm/attempts"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/testing/planted"
 )
 

@@ -6,8 +6,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/retryfor"
 	"raftboard/internal/testing/planted"
 )
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // An item lists only a few of its earlier attempts, the newest first. When an attempt leaves the list, its log, its note and

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/attempts"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // An attempt is one grant of an item to a worker. This file applies the limits that a claim sets on attempts (how many,

@@ -6,8 +6,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/retryfor"
 )
 
 // This file decides what follows a failed attempt: the item is parked, or it is tried again after a pause. The worker

@@ -1,7 +1,7 @@
 package board
 
 import (
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/fsm/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // This file marks messages as read, and checks the recipients of a new message. Each reader's name has a read position: it has

@@ -6,9 +6,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/counts"
 )
 
 // operation describes one kind of command to the state machine. O is the command's protobuf message. The operation is named

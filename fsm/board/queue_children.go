@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 // A job may post further items, its children. That raises two problems, which this file deals with. The job's next

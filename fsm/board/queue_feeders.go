@@ -3,9 +3,9 @@ package board
 import (
 	"slices"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 // CountFeeders counts the feeders of the patterns in fed. A feeder is an unfinished item whose completion would make a trigger

@@ -3,9 +3,9 @@ package board
 import (
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // An item "has finished work" if its job has run, and only storing or merging the result has failed. Finishing such an item

@@ -6,11 +6,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/filelist"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // The input of an item is the version of its key that posted it. Later versions may be checkpoints or the result. This

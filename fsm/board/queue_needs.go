@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 )
 
 // An item can need other items, its prerequisites. It is blocked until those are done, and its worker then gets their

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 // constant: the operation enqueue.

@@ -3,9 +3,9 @@ package board
 import (
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // parkedShown bounds the examples in a Progress; its counts are complete.

@@ -1,7 +1,7 @@
 package board
 
 import (
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
 )
 

@@ -3,11 +3,11 @@ package board
 import (
 	"fmt"
 
+	"raftboard/fsm/attempts"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/retryfor"
 )
 
 // This file puts items that have ended back into the queue. Doing so with a done item "sends back" its result.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/filelist"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 )
 
 // remedyBytes is the room in a page for the words about a result that no longer stands.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/attempts"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
 )
 
 // A worker can put its item under review, for example to run a check before it accepts a result. While the review lasts, a

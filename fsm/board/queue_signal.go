@@ -3,10 +3,10 @@ package board
 import (
 	"fmt"
 
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 )
 
 // A signal is an item that is done as it is posted, with its value as its result. It tells a waiting job of something that has

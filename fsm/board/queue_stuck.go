@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 // stuckFinder finds the cause that keeps a blocked item from running until somebody acts. An item waits for the items that it

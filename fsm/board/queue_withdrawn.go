@@ -6,11 +6,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/lineage"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/lineage"
 )
 
 // This file tells readers which results no longer stand. lineage.Standing explains the kinds.

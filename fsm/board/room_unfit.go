@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A worker with the policy until_empty exits when it runs out of work, and does not wait for room. So it loses a result that a

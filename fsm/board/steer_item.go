@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
-	"raftboard/internal/fsm/retryfor"
 	"raftboard/internal/testing/planted"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/testing/planted"
 )
 

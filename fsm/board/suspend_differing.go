@@ -3,9 +3,9 @@ package board
 import (
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // This file refuses the new children of a run that differs from the earlier runs of its job (see state/suspend_differing.go).

@@ -6,14 +6,14 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/stall"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/stall"
 )
 
 // A trigger posts an item whenever something happens to the keys of a pattern. This file describes and checks the
 // commands that add and remove triggers, and words their refusals.
 
-// constant: the operations on triggers, whose functions are in fsm/internal/trigger.
+// constant: the operations on triggers, whose functions are in fsm/trigger.
 var (
 	triggerAddOp = newOp(operation[*boardpb.TriggerAdd]{level: state.Level4, role: queueAdmins, surface: leaseSurface, flags: alsoKV | says,
 		check: checkTriggerAdd, recall: recallTally,

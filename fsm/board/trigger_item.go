@@ -1,11 +1,11 @@
 package board
 
 import (
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
-	"raftboard/internal/fsm/triggercause"
+	"raftboard/fsm/triggercause"
 )
 
 // A triggered item's job may write something that fires another trigger, and so on without end. To stop that, each item

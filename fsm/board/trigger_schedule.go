@@ -1,14 +1,14 @@
 package board
 
 import (
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
 const scheduleEvent = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE
 
-// constant: the operation schedule_due, whose function is in fsm/internal/trigger.
+// constant: the operation schedule_due, whose function is in fsm/trigger.
 var scheduleDueOp = newOp(operation[*boardpb.ScheduleDue]{level: state.Level6, role: nodesOnly, check: checkScheduleDue})
 
 func checkScheduleDue(o *boardpb.ScheduleDue) *boardpb.Result {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/testing/planted"
 )
 

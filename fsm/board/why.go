@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 )
 
 // WhyRow is one thing that explains how a key or a phase stands: who is concerned, since when,

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/reasons"
 )
 
 // whyAttempts makes the rows of `raftboard why` that say how the last attempt at an item ended, which failure came before

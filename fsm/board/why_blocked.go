@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/budgettext"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/lineage"
 )
 
 // `raftboard why KEY` explains an item in rows. This file makes the rows about what the item waits for, who may claim it,

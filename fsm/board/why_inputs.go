@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/lineage"
 )
 
 // These rows of `raftboard why` concern the sources of an item: those that it needs, comes after, or was triggered by. An

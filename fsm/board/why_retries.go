@@ -3,10 +3,10 @@ package board
 import (
 	"fmt"
 
+	"raftboard/fsm/attempts"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/retryfor"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/retryfor"
 )
 
 // whyRetries makes the rows of `raftboard why` that say what the failures and crashes of a waiting item mean for its next

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/question"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/question"
 )
 
 // These rows of `raftboard why` concern jobs that wait for other items (see suspend.go). A wait that is over keeps its answer

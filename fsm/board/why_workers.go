@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 
+	"raftboard/fsm/attempts"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/retryfor"
 )
 
 // whyWorkers makes the rows of `raftboard why` that say where a held item runs, or why no worker takes a ready one.

@@ -3,9 +3,9 @@ package board
 import (
 	"slices"
 
+	"raftboard/fsm/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
 )
 
 // constant: the operation add_counts, with which a running job adds to its counts, such as the tokens it has used.

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/attempts"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A worker gives back an item whose file names its disk cannot hold, such as two that differ only in case. Delaying the

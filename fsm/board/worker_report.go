@@ -3,10 +3,10 @@ package board
 import (
 	"slices"
 
+	"raftboard/fsm/attempts"
+	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/counts"
 )
 
 // constant: the operation report, with which a worker sends the output, progress and counts of its jobs. It lacks the flag

@@ -1,9 +1,9 @@
 package board
 
 import (
+	"raftboard/fsm/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
 )
 
 // grantOrPassOver answers a claim_next, for which key is the first ready item. A worker gets that item unless it is backing off

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode"
 
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/testing/planted"
 )
 

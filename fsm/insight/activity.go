@@ -3,9 +3,9 @@ package insight
 import (
 	"slices"
 
+	"raftboard/fsm/dayhistory"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/dayhistory"
 )
 
 const pointsDefault, pointsMax = 120, 1000

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"raftboard/fsm/dayhistory"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/dayhistory"
 )
 
 // readDay computes the points, newest first, from the counts per minute that the board keeps for the last day. Those counts

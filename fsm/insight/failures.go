@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/reasons"
 )
 
 const (

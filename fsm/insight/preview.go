@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/reasons"
+	"raftboard/fsm/reasons"
 	"raftboard/internal/system/lazyregexp"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/question"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/question"
 )
 
 const (

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/attempts"
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 const workersDefault, workersMax = 100, 1000

@@ -15008,7 +15008,7 @@ func (x *Usage) GetDay() *DaySeries {
 	return nil
 }
 
-// DaySeries counts, minute by minute, what happened to some items in the last day. internal/fsm/dayhistory describes its rows.
+// DaySeries counts, minute by minute, what happened to some items in the last day. fsm/dayhistory describes its rows.
 type DaySeries struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                               // it matches all of these items

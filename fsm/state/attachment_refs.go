@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attachname"
 )
 
 // A board counts how often its records refer to each attached file. The counts are derived from the records, so a fork,

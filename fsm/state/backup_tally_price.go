@@ -2,7 +2,7 @@ package state
 
 import (
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 )
 
 // savedPrice estimates what a board in a backup would count against the memory budget. It adds up what State.priced

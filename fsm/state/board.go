@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/journal"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/journal"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 )
 
 // board is one board as the apply goroutine holds it: its records, and beside them the

@@ -3,7 +3,7 @@ package state
 import (
 	"github.com/tidwall/btree"
 
-	"raftboard/fsm/internal/ordered"
+	"raftboard/fsm/ordered"
 )
 
 // The compiler compiles all methods of a generic type again in every package that can reach the type, even through

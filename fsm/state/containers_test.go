@@ -3,7 +3,7 @@ package state
 import (
 	"github.com/tidwall/btree"
 
-	"raftboard/fsm/internal/ordered"
+	"raftboard/fsm/ordered"
 )
 
 // Only tests need these methods.

@@ -33,7 +33,7 @@
 //   - Feature levels decide what is stored: level.go.
 //
 // What needs none of this package's private names is under fsm/internal, where a release does not freeze it: the
-// containers (ordered), newer limits (limits), and functions of one list of files (filelist). Those of one lease are in internal/fsm/leaseinfo.
+// containers (ordered), newer limits (limits), and functions of one list of files (filelist). Those of one lease are in fsm/leaseinfo.
 //
 // # Tests
 //

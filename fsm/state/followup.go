@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/budget"
-	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 

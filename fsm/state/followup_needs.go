@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
 )
 

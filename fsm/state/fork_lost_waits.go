@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // Steps and waits have no history, so a fork of the past gets only those that the source still has. Without them a job would pay

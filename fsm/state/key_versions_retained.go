@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // An item refers to some versions of keys: its input, its result, and while it is unfinished the partial work of its attempts.

@@ -3,8 +3,8 @@ package state
 import (
 	"slices"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // OutdateWork marks the partial work of all earlier attempts at l, which must be a copy, as outdated.

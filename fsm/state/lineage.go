@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // The lineage of an item is what it comes from: the items that it needs, those that it comes after, and the one whose

@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // A result may have been made from more items than its Ancestry lists. A withdrawal then reaches it only through those items. So

@@ -1,10 +1,10 @@
 package state
 
 import (
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 )
 
 // The items that jobs post as children form trees, which a cancel can walk. Each child links to one parent, the job that has last

@@ -3,8 +3,8 @@ package state
 import (
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // This file lets readers follow the links between jobs and their children, which lineage_family.go keeps.

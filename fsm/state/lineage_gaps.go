@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // An item's sources are the items that it needs, comes after, or was triggered by. An item may run although some of their results

@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 

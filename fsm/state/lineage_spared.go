@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // Retention removes done items by itself, as the setting keep_done asks. But a follower, which is an item that comes after

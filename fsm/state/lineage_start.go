@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // An item must not start from a result that is not good. This file is the gate that every item passes on its way into the queue,

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // Below feature level 7, an invalidation left its item unmarked, and a withdrawn result held nothing up. A follow-up applies

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // WithdrawnItems calls each for the items that are outdated, invalidated or moot, in the order of their keys, starting at from.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/internal/testing/planted"
 )
 

@@ -3,8 +3,8 @@ package state
 import (
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // An item has an inbox of messages, as an agent's name does. Each attempt reads it from the start, because it knows nothing of

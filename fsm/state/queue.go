@@ -3,8 +3,8 @@ package state
 import (
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // An item is a posted key with a lease record. This file counts items by status, enters them into the board's indexes,

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 	"raftboard/internal/testing/planted"
 )
 

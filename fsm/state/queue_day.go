@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"strings"
 
+	"raftboard/fsm/dayhistory"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/dayhistory"
 )
 
 // A board keeps a day of history of its queues, with one series for each prefix of keys and one row of counts for each minute

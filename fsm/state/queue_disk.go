@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A worker gives an item back if its disk cannot hold the item's files. The item then records that limit, and is left to

@@ -3,8 +3,8 @@ package state
 import (
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // An attempt may have finished its work without being able to store the result, or to land it in a repository. The item's field

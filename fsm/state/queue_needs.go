@@ -3,9 +3,9 @@ package state
 import (
 	"strings"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // An item may need other items, its prerequisites, and is then their dependent. While it is unfinished, its field Unmet counts

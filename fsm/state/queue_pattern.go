@@ -3,8 +3,8 @@ package state
 import (
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A claim whose pattern covers only a part of a namespace gets a queue of its own, so it does not have

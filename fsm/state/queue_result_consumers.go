@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // This file finds the items that may have used the result of another item, so that a retry of that item can redo them or mark

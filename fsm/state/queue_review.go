@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/filelist"
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/filelist"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 

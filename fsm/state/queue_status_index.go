@@ -3,8 +3,8 @@ package state
 import (
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // statusIndex holds six sets of items by key, so that reads find them without a walk over the many ready and done ones.

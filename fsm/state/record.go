@@ -3,8 +3,8 @@ package state
 import (
 	"sync/atomic"
 
-	"raftboard/fsm/internal/ordered"
-	"raftboard/internal/fsm/journal"
+	"raftboard/fsm/journal"
+	"raftboard/fsm/ordered"
 )
 
 // Record is one thing over time: values, newest first, each stamped with the log index at which it

@@ -5,7 +5,7 @@ import (
 	"unsafe"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 )
 
 // packed is one stored entry, lease or remembered result: this header, and behind it in the same allocation

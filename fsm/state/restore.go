@@ -13,8 +13,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/duetime"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/duetime"
 )
 
 var partTable = new(plainTable[storedPart]) // constant: by number, on the cluster's board only

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 )
 
 // A restore uploads a backup in parts, which the cluster stores until the last one has come. A backup spells out the lists

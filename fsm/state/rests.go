@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // maxAncestors bounds how many records one reader looks through for what others rest on.

@@ -2,7 +2,7 @@ package state
 
 import (
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 )
 
 // The memory budget counts a fixed number of bytes for each record, called its price (see room_memory.go). A cluster with a disk

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/stall"
+	"raftboard/fsm/stall"
 )
 
 // The memory budget bounds what all boards together take on a node. All nodes must agree on which commands to refuse, so nothing

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"hash/maphash"
 
-	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 )
 
 // sameIndex finds the items of one append key by what they say. It is derived, and made when

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // perRev bounds the numbers of revs, on nodes of every version alike.

@@ -4,9 +4,9 @@ import (
 	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/internal/testing/planted"
 )
 

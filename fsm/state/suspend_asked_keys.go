@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"strconv"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // The items that a job posts are its children. For each, the board keeps a mark: an Awaited record without the name of a wait.

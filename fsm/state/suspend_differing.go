@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
 )
 

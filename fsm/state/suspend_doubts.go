@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A job that waits for an incomplete ("doubtful") result, or goes on without a result, makes one itself. The flag for that is DoubtfulWait, in the JobWait with the

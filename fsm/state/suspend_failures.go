@@ -3,8 +3,8 @@ package state
 import (
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A job may wait for other items, and the wait fails if it ends without the results of some. A retry of the job normally lets its

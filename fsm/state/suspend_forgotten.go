@@ -3,8 +3,8 @@ package state
 import (
 	"strings"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // A child's input is a copy of what its job has worked out. When the job forgets that work, because it goes back to a wait or starts

@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/duetime"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/duetime"
 )
 
 // A trigger posts an item whenever an event happens on a key of its pattern, or when its schedule is due.

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 

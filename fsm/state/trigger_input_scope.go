@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/triggerinput"
+	"raftboard/fsm/triggerinput"
 )
 
 // When a trigger posts an item, the item's input holds a copy of the cause, which is the record that fired the trigger. A reader

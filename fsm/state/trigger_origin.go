@@ -3,10 +3,10 @@ package state
 import (
 	"strings"
 
-	"raftboard/fsm/internal/budget"
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // Origin says which chain of triggers led to an item. Its depth is the length of that chain, and 0 if no trigger did.

@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/duetime"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/duetime"
 )
 
 // A schedule is a trigger that posts an item at fixed intervals, or by a cron expression. This file checks, prices and

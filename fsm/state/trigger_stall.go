@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/stall"
+	"raftboard/fsm/stall"
 )
 
 // A trigger on stalls posts an item when the items of its pattern have made no progress for some time. This file keeps the

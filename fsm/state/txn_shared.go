@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A work batch is a list of operations, such as completions and claims. Each is a WorkStep, and is called a step in this file.

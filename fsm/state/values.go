@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/internal/testing/planted"
 )
 

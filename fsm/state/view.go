@@ -4,8 +4,8 @@ import (
 	"maps"
 	"sort"
 
+	"raftboard/fsm/journal"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/journal"
 	"raftboard/internal/testing/planted"
 )
 

@@ -1,6 +1,6 @@
 package state
 
-import "raftboard/internal/fsm/journal"
+import "raftboard/fsm/journal"
 
 // startJournal makes the tables that a search depends on note their changes in the board's journal. A search index reads
 // that journal in order to catch up, instead of reading the whole board again.

@@ -2,7 +2,7 @@ package state
 
 import (
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/triggerinput"
+	"raftboard/fsm/triggerinput"
 )
 
 // This file has the reads with which a search of a board avoids loading large values from disk.

@@ -3,8 +3,8 @@ package state
 import (
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // patternLine is the queue of the claims that wait for an item of one pattern, the oldest first.

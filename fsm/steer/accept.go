@@ -2,9 +2,9 @@ package steer
 
 import (
 	"raftboard/fsm/board"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 // To accept an item is to decide that what is wrong with its input does not matter. An outdated result then counts as good, and an

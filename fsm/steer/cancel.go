@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // canceller runs one step of a cancel: as much of the command as fits into one commit.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 const forgottenReason = "its parent went back to an earlier step, or started afresh"

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/filelist"
+	"raftboard/fsm/filelist"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/lineage"
 )
 
 // editor runs one step of an edit: as much of the command as fits into one commit.

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/attempts"
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/limits"
+	"raftboard/fsm/limits"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attempts"
-	"raftboard/internal/fsm/lineage"
 )
 
 // Retrying a done item "sends back" its result. Another item, called its user here, is outdated if it is done or held and

@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/lineage"
 )
 
 // This file has the retry that selects outdated items. It first redoes the outdated and invalidated results that a selected one was made from,

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 )
 
 // retrier runs one step of a retry: as much of the command as fits into one commit. outdated.go has the part that deals

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A person decides on what a dry run has listed, and the real command comes seconds or minutes later. So the list has an etag for each

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/inbox"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/inbox"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"raftboard/client"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/worker/posts"
 )
 

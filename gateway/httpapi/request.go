@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/caller"
 	"raftboard/gateway/lease"
@@ -18,7 +19,6 @@ import (
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/errors/partway"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/network/inprocess"
 )
 

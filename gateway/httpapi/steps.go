@@ -2,10 +2,10 @@ package httpapi
 
 import (
 	"raftboard/client"
+	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/fsm/counts"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 )
 
 func TestStepsAreFoundByNameAndInPages(t *testing.T) {

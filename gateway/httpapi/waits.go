@@ -9,12 +9,12 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/fsm/counts"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/fsm/counts"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/logtail"
 	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )

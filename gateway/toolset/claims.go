@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/budgettext"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/keys/subkey"
 	"raftboard/internal/model/modeltext"
 )

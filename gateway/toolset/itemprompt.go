@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )

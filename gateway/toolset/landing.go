@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"raftboard/client"
+	"raftboard/fsm/landnote"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/model/modeltext"
-	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/reasons"
 	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
-	"raftboard/internal/fsm/reasons"
 	"raftboard/internal/model/fence"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/network/inprocess"

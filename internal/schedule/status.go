@@ -3,9 +3,9 @@ package schedule
 import (
 	"slices"
 
+	"raftboard/fsm/duetime"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/duetime"
 )
 
 const timesShown = 3

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"raftboard/fsm/duetime"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/duetime"
 )
 
 func timesOf(t testing.TB, expression, zone string) times {

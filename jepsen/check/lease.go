@@ -3,8 +3,8 @@ package check
 import (
 	"time"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/jepsen/history"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/internal/terms"

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/internal/terms"
 )

@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/internal/terms"

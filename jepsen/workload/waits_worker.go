@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/internal/terms"
 	wirepb "raftboard/transport/pb"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"raftboard/fsm/attemptreads"
 	boardpb "raftboard/fsm/pb"
 	fsmstate "raftboard/fsm/state"
-	"raftboard/internal/fsm/attemptreads"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

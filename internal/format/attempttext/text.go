@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/reasons"
 	"raftboard/internal/format/units"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/reasons"
 	wirepb "raftboard/transport/pb"
 )
 

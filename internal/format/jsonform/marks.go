@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 )
 
 // AddMark adds a record's mark, which warns that the record was invalidated, rests on one that was, or is outdated.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )

@@ -1,6 +1,6 @@
 package jsonform
 
-import "raftboard/internal/fsm/reasons"
+import "raftboard/fsm/reasons"
 
 // addReasonLine adds the line that stands for the reason of a failure, unless that line is the whole reason.
 func addReasonLine(o *Object, name, reason string) {

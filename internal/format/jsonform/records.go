@@ -3,9 +3,9 @@ package jsonform
 import (
 	"strings"
 
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -1,9 +1,9 @@
 package jsonform
 
 import (
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/marktext"
 )
 
 // Result is the answer to a write.

@@ -3,8 +3,8 @@ package jsonform
 import (
 	"slices"
 
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/messages/recipient"
 	wirepb "raftboard/transport/pb"
 )

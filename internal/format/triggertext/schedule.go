@@ -3,7 +3,7 @@ package triggertext
 import (
 	"strings"
 
-	"raftboard/internal/format/duetime"
+	"raftboard/fsm/duetime"
 	wirepb "raftboard/transport/pb"
 )
 

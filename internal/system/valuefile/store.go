@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/testing/planted"
 )

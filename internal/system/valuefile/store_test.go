@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/testing/needs"
 )

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/testing/needs"
 )

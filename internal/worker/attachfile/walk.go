@@ -9,8 +9,8 @@ import (
 	"slices"
 	"syscall"
 
+	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attachname"
 )
 
 // Completion is the name under which a job leaves its result in its directory of outputs, if it could not store the files

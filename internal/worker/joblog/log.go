@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/logtail"
 )
 
 // Log holds the output, progress and counts of one attempt until the board has them. It is safe for concurrent use.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/logtail"
 	"raftboard/internal/worker/secrets"
 )
 

@@ -3,8 +3,8 @@ package joblog
 import (
 	"slices"
 
+	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/logtail"
 	"raftboard/internal/worker/redraw"
 	"raftboard/internal/worker/secrets"
 )

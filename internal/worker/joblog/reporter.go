@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/logtail"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/worker/secrets"
 )

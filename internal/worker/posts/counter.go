@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/fsm/leaseinfo"
 )
 
 // Counter numbers the posts of an attempt that runs in this process, so that posts with the same content can be told apart. It

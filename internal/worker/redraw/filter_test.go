@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/fsm/logtail"
+	"raftboard/fsm/logtail"
 )
 
 func inPieces(text string, size int) string {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
 

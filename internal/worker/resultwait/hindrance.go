@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
 

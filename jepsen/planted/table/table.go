@@ -269,7 +269,7 @@ func team() []Mutant {
 			Workloads: locks, Nemeses: faults, Fires: list("K5"), Driver: Sim},
 		{Name: "M58", What: "a lock for no item never expires", Where: "fsm/board/lock_path.go",
 			Workloads: locks, Nemeses: faults, Fires: list("K6"), Driver: Sim},
-		{Name: "M59", What: "an inbox skips the message after its read position", Where: "internal/fsm/inbox/reader.go",
+		{Name: "M59", What: "an inbox skips the message after its read position", Where: "fsm/inbox/reader.go",
 			Workloads: locks, Nemeses: faults, Fires: list("U7"), Driver: Sim},
 	}
 }
@@ -277,7 +277,7 @@ func team() []Mutant {
 // triggers are the bugs of the items that triggers post.
 func triggers() []Mutant {
 	return []Mutant{
-		{Name: "M62", What: "a trigger that goes through what exists also takes the writes that it has fired for", Where: "fsm/internal/trigger/existing.go",
+		{Name: "M62", What: "a trigger that goes through what exists also takes the writes that it has fired for", Where: "fsm/trigger/existing.go",
 			Workloads: list("triggers"), Nemeses: list("kill"), Fires: list("P1"), Driver: Sim},
 	}
 }
@@ -307,7 +307,7 @@ func waiting() []Mutant {
 	return []Mutant{
 		{Name: "M70", What: "a child that is parked does not wake its parent", Where: "fsm/state/suspend_awaited.go",
 			Workloads: list("waits"), Nemeses: list("kill"), Fires: list("X1"), Driver: Sim},
-		{Name: "M71", What: "a new leader posts the newest due time of a schedule again", Where: "fsm/internal/trigger/schedule_due.go",
+		{Name: "M71", What: "a new leader posts the newest due time of a schedule again", Where: "fsm/trigger/schedule_due.go",
 			Workloads: list("schedules"), Nemeses: list("kill", "transfer"), Fires: list("Y1"), Driver: Sim},
 		{Name: "M72", What: "an earlier holder can suspend an item that another holds", Where: "fsm/board/suspend.go",
 			Workloads: list("waits"), Nemeses: list("kill"), Fires: list("X2"), Driver: Sim},

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/system/concurrent"
 	"raftboard/transport/internal/blob"
 )

@@ -13,10 +13,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/attachname"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/system/concurrent"
 	"raftboard/transport/internal/blob"

@@ -14,11 +14,11 @@ import (
 	"strings"
 
 	"raftboard/fsm"
+	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/format/compressed"
 	"raftboard/internal/format/filearchive"
-	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/system/platform"
 )
 

@@ -7,11 +7,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/attachname"
 	"raftboard/fsm/board"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attachname"
-	"raftboard/internal/fsm/lineage"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )

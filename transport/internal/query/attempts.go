@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attemptreads"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -3,9 +3,9 @@ package query
 import (
 	"slices"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A caller is the reader of a query. The type serves to decide which records that reader wrote itself. A caller is either

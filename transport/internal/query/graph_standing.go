@@ -3,9 +3,9 @@ package query
 import (
 	"raftboard/fsm/board"
 	"raftboard/fsm/insight"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/marktext"
 )
 
 // standingOfNode is the word for an item whose result or saved work no longer stands, or for a pattern with such items.

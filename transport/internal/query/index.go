@@ -3,9 +3,9 @@ package query
 import (
 	"encoding/binary"
 
+	"raftboard/fsm/journal"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/journal"
 	"raftboard/transport/internal/rank"
 )
 

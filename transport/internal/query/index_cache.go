@@ -11,7 +11,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	"raftboard/transport/internal/rank"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/journal"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/journal"
 )
 
 // This file brings the documents of one source (a key, a message or a file) up to date in an index. It adds the new versions,

@@ -18,10 +18,10 @@ import (
 
 	"raftboard/fsm"
 	"raftboard/fsm/board"
+	"raftboard/fsm/journal"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
-	"raftboard/internal/fsm/journal"
 	"raftboard/internal/testing/memfile"
 	"raftboard/transport/internal/rank"
 	wirepb "raftboard/transport/pb"

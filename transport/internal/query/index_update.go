@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/journal"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/journal"
 	"raftboard/transport/internal/rank"
 )
 

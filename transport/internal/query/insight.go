@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"time"
 
+	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"slices"
 
+	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/system/lazyregexp"
-	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/board"
+	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/attemptreads"
-	"raftboard/internal/fsm/logtail"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )

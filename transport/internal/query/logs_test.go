@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,11 +7,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
-	"raftboard/internal/fsm/triggercause"
+	"raftboard/fsm/triggercause"
 )
 
 // A mark is a warning that travels with a value: the record was invalidated, or it cites one that was, directly or through

@@ -2,7 +2,7 @@ package query
 
 import (
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/values"
+	"raftboard/fsm/values"
 	wirepb "raftboard/transport/pb"
 )
 

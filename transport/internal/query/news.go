@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/inbox"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
-	"raftboard/internal/fsm/inbox"
 	wirepb "raftboard/transport/pb"
 )
 

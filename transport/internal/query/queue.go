@@ -6,13 +6,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/attemptreads"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -1,9 +1,9 @@
 package query
 
 import (
+	"raftboard/fsm/attemptreads"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 

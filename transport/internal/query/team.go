@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/inbox"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
-	"raftboard/internal/fsm/inbox"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )

@@ -1,12 +1,12 @@
 package query
 
 import (
+	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/attemptreads"
-	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/fsm/lineage"
 	wirepb "raftboard/transport/pb"
 )
 

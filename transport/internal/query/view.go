@@ -7,10 +7,10 @@ import (
 	"unicode/utf8"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/inbox"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/view"
-	"raftboard/internal/fsm/inbox"
 	wirepb "raftboard/transport/pb"
 )
 

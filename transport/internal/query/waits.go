@@ -10,11 +10,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/question"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/question"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )

@@ -7,9 +7,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
 

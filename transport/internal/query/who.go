@@ -3,11 +3,11 @@ package query
 import (
 	"time"
 
+	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
-	"raftboard/internal/fsm/attemptreads"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -12,7 +12,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/triggerinput"
+	"raftboard/fsm/triggerinput"
 	"raftboard/internal/system/concurrent"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"

@@ -9,10 +9,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/counts"
+	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/counts"
-	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -16,12 +16,12 @@ import (
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/reasons"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
-	"raftboard/internal/fsm/reasons"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -10,11 +10,11 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/reasons"
 	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
-	"raftboard/internal/fsm/reasons"
 	"raftboard/internal/worker/diskname"
 	wirepb "raftboard/transport/pb"
 )

@@ -18,9 +18,9 @@ import (
 	"raftboard/cmd/raftboard/internal/winshell"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/login/invite"
 	"raftboard/internal/system/platform"
 )

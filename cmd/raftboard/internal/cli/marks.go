@@ -3,8 +3,8 @@ package cli
 import (
 	"strings"
 
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 )
 
 // WarnOfMark warns that a value which a command prints was marked as wrong, or builds on one that was. m may be nil.

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/budgettext"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )

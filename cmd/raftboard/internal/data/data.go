@@ -14,8 +14,8 @@ import (
 	"raftboard/cmd/raftboard/internal/backlog"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/keys/keyset"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/reasons"
 	"raftboard/internal/worker/redraw"
 )
 

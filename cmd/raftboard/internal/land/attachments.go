@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/worker/kept"
-	"raftboard/internal/worker/landnote"
 )
 
 // This file carries an item's attachments, which its command leaves in RAFTBOARD_OUT, from one attempt to the next.

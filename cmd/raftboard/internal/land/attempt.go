@@ -14,12 +14,12 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/program"
+	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/testing/planted"
 	"raftboard/internal/worker/failkind"
 	"raftboard/internal/worker/kept"
-	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

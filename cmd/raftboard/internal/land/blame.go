@@ -11,9 +11,9 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/fsm/landnote"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/worker/landnote"
 )
 
 // This file decides whether a failed check, push or commit is the item's fault. As a rule, it repeats the operation

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"raftboard/internal/worker/landnote"
+	"raftboard/fsm/landnote"
 )
 
 // draft is what goes into the commit.

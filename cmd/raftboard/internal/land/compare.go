@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/system/lazyregexp"
-	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

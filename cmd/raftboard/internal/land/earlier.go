@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/model/modeltext"
-	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/landnote"
 )
 
 // This file tells the board of finished work, in two stages. First the result is stored as an offer, which leaves the

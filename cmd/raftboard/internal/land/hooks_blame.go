@@ -12,8 +12,8 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/fsm/landnote"
 	"raftboard/internal/worker/kept"
-	"raftboard/internal/worker/landnote"
 )
 
 // This file deals with a commit hook that rejects every commit. That is no fault of the item, so its command does not run

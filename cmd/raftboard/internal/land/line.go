@@ -11,9 +11,9 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/fsm/landnote"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/testing/planted"
-	"raftboard/internal/worker/landnote"
 )
 
 // This file lands an attempt's commit. The attempt joins the landing line, which is a lock on the board (see train.go).

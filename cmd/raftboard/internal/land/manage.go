@@ -9,8 +9,8 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/landnote"
 )
 
 // This file has the operations with which a person manages landing: to show its state, to resume it after it has

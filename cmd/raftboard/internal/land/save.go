@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
-	"raftboard/internal/worker/landnote"
 )
 
 // This file saves work that has not landed, after a failure or the death of its worker. The work becomes a commit under

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/mcpconfig"
+	"raftboard/fsm/landnote"
 	"raftboard/internal/system/lazyregexp"
-	"raftboard/internal/worker/landnote"
 )
 
 // This file separates the command's changes, which land, from what --setup or a post-checkout hook has written into the

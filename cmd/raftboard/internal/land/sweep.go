@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/landnote"
 	"raftboard/fsm/state"
 	"raftboard/internal/system/concurrent"
-	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

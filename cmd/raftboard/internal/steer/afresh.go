@@ -9,8 +9,8 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/keys/keyset"
 	wirepb "raftboard/transport/pb"
 )

@@ -11,9 +11,9 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/board"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
 

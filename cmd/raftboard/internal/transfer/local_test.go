@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/fsm/attachname"
+	"raftboard/fsm/attachname"
 )
 
 func TestFindSkipsRepeatsAndStopsAtTheLimit(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/reasons"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -16,11 +16,11 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/landnote"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/marktext"
 	"raftboard/internal/system/concurrent"
-	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 

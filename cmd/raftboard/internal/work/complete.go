@@ -15,9 +15,9 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
+	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/errcode"
-	"raftboard/internal/fsm/counts"
 )
 
 // complete completes an item, and attaches files to its result. If a job completes its own item,

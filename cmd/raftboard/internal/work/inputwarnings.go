@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/internal/format/marktext"
+	"raftboard/fsm/marktext"
 )
 
 // warningsVariable is set for a job. It has one line for each problem that the board has noted about the job's inputs.

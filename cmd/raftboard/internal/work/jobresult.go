@@ -12,8 +12,8 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/fsm/attachname"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/worker/attachfile"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/counts"
 	"raftboard/internal/system/concurrent"
 )
 

@@ -11,8 +11,8 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/reasons"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/fsm/reasons"
 	wirepb "raftboard/transport/pb"
 )
 

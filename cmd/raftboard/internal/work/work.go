@@ -16,10 +16,10 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/marktext"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
