@@ -20,7 +20,7 @@ func TestPackagesDoNotCompileLargeGenericTypesAgain(t *testing.T) {
 		{"an ordered.List", "runFor", "./fsm/state", "./fsm/stored", wrap},
 		{"a B-tree's node", "updateCount", "./fsm/state", "./transport/internal/member", "see fsm/state/view_trees.go"},
 		{"the states of a record", "replacedAt", "./fsm/state", "./transport/internal/member", "name them only in functions, not in methods"},
-		{"a sync.Map", "CompareAndDelete", "sync", "./internal/messages/readmarks", "keep it out of the fields of the client"},
+		{"a sync.Map", "CompareAndDelete", "sync", "./client/readmarks", "keep it out of the fields of the client"},
 	} {
 		symbol := []byte("])." + c.method)
 		if !bytes.Contains(objectFile(t, c.owner), symbol) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 var (
@@ -33,7 +33,7 @@ func checkActions(t *testing.T, path, template string) {
 	t.Helper()
 	for _, m := range namedAction.FindAllStringSubmatch(template, -1) {
 		if _, known := hint.Actions[m[1]]; !known {
-			t.Errorf("%s: %q names the action %s, which internal/errors/hint/actions.go lacks", path, template, m[1])
+			t.Errorf("%s: %q names the action %s, which internal/hint/actions.go lacks", path, template, m[1])
 		}
 	}
 }
@@ -48,7 +48,7 @@ func TestTheStateMachineWordsNoShellCommand(t *testing.T) {
 		}
 		for _, text := range literalsIn(s.file) {
 			if shellWords.MatchString(text) {
-				t.Errorf("%s: %q words a command or a flag: name an action of internal/errors/hint/actions.go instead", s.path, text)
+				t.Errorf("%s: %q words a command or a flag: name an action of internal/hint/actions.go instead", s.path, text)
 			}
 			checkActions(t, s.path, text)
 		}

@@ -98,34 +98,34 @@ func mayImport() map[string][]string {
 		"fsm/internal":             {},
 		"fsm/pb":                   {},
 		"fsm/duetime":              {},
-		"internal/schedule":        {"fsm/pb", "fsm/state", "fsm/board"},
+		"node/schedule":            {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/state":                {"fsm/duetime", "fsm/pb", "fsm/budget", "fsm/triggerinput", "fsm/leaseinfo", "fsm/dayhistory", "fsm/attachname", "fsm/lineage", "fsm/stall", "fsm/journal", "fsm/values"},
-		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/budget", "fsm/attachname", "fsm/attempts", "fsm/counts", "fsm/retryfor", "fsm/leaseinfo", "fsm/lineage", "fsm/question", "fsm/reasons", "fsm/stall", "fsm/marktext", "fsm/triggercause", "internal/format/budgettext"},
-		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
+		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/budget", "fsm/attachname", "fsm/attempts", "fsm/counts", "fsm/retryfor", "fsm/leaseinfo", "fsm/lineage", "fsm/question", "fsm/reasons", "fsm/stall", "fsm/marktext", "fsm/triggercause", "internal/budgettext"},
+		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/fence"},
 		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/steer":                {"fsm/pb", "fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/budget", "fsm/attempts", "fsm/lineage", "internal/format/budgettext"},
+		"fsm/steer":                {"fsm/pb", "fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/budget", "fsm/attempts", "fsm/lineage", "internal/budgettext"},
 		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/attempts", "fsm/leaseinfo", "fsm/dayhistory", "fsm/question", "fsm/reasons"},
 		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "fsm/inbox", "fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "fsm/attempts", "fsm/counts", "fsm/leaseinfo", "fsm/values"},
-		"node":                     {"fsm", "internal/schedule", "internal/system/platform", "internal/errors/notready", "fsm/values", "internal/system/valuefile"},
-		"node/nodetest":            {"fsm", "node", "internal/testing/memfile"},
+		"node":                     {"fsm", "node/schedule", "internal/platform", "node/notready", "fsm/values", "node/valuefile"},
+		"node/nodetest":            {"fsm", "node", "node/valuefile/memfile"},
 		"transport/pb":             {"fsm/pb"},
 		"transport/certs":          {}, // the client needs it too
 		"transport":                {"fsm", "node", "transport/pb"},
 		"transport/metrics":        {"fsm", "node", "transport/pb", "fsm/attemptreads"},
 		"client":                   {"fsm/pb", "transport/pb", "transport/certs"},
-		"cmd":                      {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
+		"cmd":                      {"fsm", "node", "transport", "client", "cmd", "client/localcluster"},
 		"jepsen":                   {"fsm", "node", "transport", "client", "jepsen"},
 		"internal/testing/planted": {}, // it knows no room of the product
 		"fsm/counts":               {"fsm/pb"},
 		"fsm/logtail":              {"fsm/pb"},
-		"internal/errors/hint":     {"fsm/pb"},
+		"internal/hint":            {"fsm/pb"},
 		"deploy":                   {},
 		"tools/e2e":                {},
-		"internal/login/profile":   {"transport/certs"},
-		"internal/login/invite":    {"transport/pb", "transport/certs", "internal/network/egress"},
-		"internal/network/egress":  {},
+		"client/profile":           {"transport/certs"},
+		"transport/invite":         {"transport/pb", "transport/certs", "transport/egress"},
+		"transport/egress":         {},
 		"internal":                 {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
 
 		// Parts of one layer reach each other only through interfaces that package transport connects.
@@ -149,33 +149,33 @@ func mayImport() map[string][]string {
 		"transport/internal/httpport":    serverParts("member", "wire", "auth", "service", "watch", "attachments"),
 		"transport/internal/grpcapi":     serverParts("member", "wire", "auth", "query", "service", "watch", "peer", "attachments"),
 
-		"fsm/attemptreads":           {"fsm/pb", "fsm/state", "fsm/board", "fsm/insight", "fsm/attempts", "fsm/leaseinfo"},
-		"fsm/triggercause":           {"fsm/pb", "fsm/state"},
-		"fsm/inbox":                  {"fsm/pb", "fsm/state", "fsm/leaseinfo"},
-		"fsm/attempts":               {"fsm/pb", "fsm/state", "fsm/logtail", "fsm/leaseinfo", "fsm/retryfor"},
-		"fsm/retryfor":               {"fsm/pb", "fsm/state", "fsm/leaseinfo"},
-		"fsm/stored":                 {"fsm/pb", "fsm/state"},
-		"fsm/attachname":             {},
-		"fsm/journal":                {},
-		"fsm/values":                 {},
-		"fsm/triggerinput":           {},
-		"fsm/filelist":               {"fsm/pb", "fsm/attachname"},
-		"fsm/lineage":                {"fsm/pb"},
-		"fsm/stall":                  {"fsm/pb", "fsm/leaseinfo"},
-		"internal/format/budgettext": {"fsm/pb", "internal/format/units"},
-		"fsm/marktext":               {"fsm/pb", "fsm/lineage"},
-		"fsm/leaseinfo":              {"fsm/pb"},
-		"fsm/reasons":                {"fsm/leaseinfo"},
-		"fsm/question":               {"fsm/pb", "fsm/state", "fsm/leaseinfo", "fsm/lineage"},
-		"fsm/dayhistory":             {"fsm/pb"},
-		"fsm/trigger":                {"fsm/pb", "fsm/duetime", "fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/triggerinput", "fsm/lineage", "fsm/attempts", "fsm/stall", "internal/format/budgettext"},
-		"gateway/gatewaytest":        {"client", "fsm/pb", "transport"},
+		"fsm/attemptreads":    {"fsm/pb", "fsm/state", "fsm/board", "fsm/insight", "fsm/attempts", "fsm/leaseinfo"},
+		"fsm/triggercause":    {"fsm/pb", "fsm/state"},
+		"fsm/inbox":           {"fsm/pb", "fsm/state", "fsm/leaseinfo"},
+		"fsm/attempts":        {"fsm/pb", "fsm/state", "fsm/logtail", "fsm/leaseinfo", "fsm/retryfor"},
+		"fsm/retryfor":        {"fsm/pb", "fsm/state", "fsm/leaseinfo"},
+		"fsm/stored":          {"fsm/pb", "fsm/state"},
+		"fsm/attachname":      {},
+		"fsm/journal":         {},
+		"fsm/values":          {},
+		"fsm/triggerinput":    {},
+		"fsm/filelist":        {"fsm/pb", "fsm/attachname"},
+		"fsm/lineage":         {"fsm/pb"},
+		"fsm/stall":           {"fsm/pb", "fsm/leaseinfo"},
+		"internal/budgettext": {"fsm/pb", "internal/units"},
+		"fsm/marktext":        {"fsm/pb", "fsm/lineage"},
+		"fsm/leaseinfo":       {"fsm/pb"},
+		"fsm/reasons":         {"fsm/leaseinfo"},
+		"fsm/question":        {"fsm/pb", "fsm/state", "fsm/leaseinfo", "fsm/lineage"},
+		"fsm/dayhistory":      {"fsm/pb"},
+		"fsm/trigger":         {"fsm/pb", "fsm/duetime", "fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/triggerinput", "fsm/lineage", "fsm/attempts", "fsm/stall", "internal/budgettext"},
+		"gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
-		"tools/e2e/replace": {"client", "fsm/pb", "transport/pb", "transport/certs", "deploy/localcluster"},
+		"tools/e2e/replace": {"client", "fsm/pb", "transport/pb", "transport/certs", "client/localcluster"},
 
 		"client/typed/boardtest": {"client", "transport"},
-		"client/examples":        {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
-		"deploy/localcluster":    {"client", "fsm/pb", "transport/pb", "transport/certs"}, // it starts the binary, and knows no other room of it
+		"client/examples":        {"client", "fsm/pb", "transport/pb", "client/localcluster"},
+		"client/localcluster":    {"client", "fsm/pb", "transport/pb", "transport/certs"}, // it starts the binary, and knows no other room of it
 	}
 }
 
@@ -184,10 +184,10 @@ func mayImport() map[string][]string {
 const plants = "internal/testing/planted"
 
 // hints is the other package of internal/ that the state machine and the node may import. It knows no world either.
-const hints = "internal/errors/hint"
+const hints = "internal/hint"
 
 // lazyRegexps stands in for the standard library's regexp, so any package may import it.
-const lazyRegexps = "internal/system/lazyregexp"
+const lazyRegexps = "internal/lazyregexp"
 
 // serverParts lists what every package of transport/internal may import, and the named ones besides.
 func serverParts(names ...string) []string {
@@ -251,7 +251,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fsm", "internal/model/fence", "fsm/duetime", hints) {
+		if s.test || !within(s.dir, "fsm", "internal/fsm", "internal/fence", "fsm/duetime", hints) {
 			continue
 		}
 		for _, path := range s.imports() {
@@ -280,7 +280,7 @@ func TestNodeKnowsNoWire(t *testing.T) {
 func TestProductionImportsNoTestSupport(t *testing.T) {
 	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest",
 		module + "/gateway/gatewaytest", module + "/internal/testing/testgc", module + "/internal/testing/needs",
-		module + "/internal/testing/memfile", module + "/client/typed/boardtest", "testing"}
+		module + "/node/valuefile/memfile", module + "/client/typed/boardtest", "testing"}
 	for _, s := range sources(t) {
 		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "gateway/gatewaytest", "internal/testing/needs", "client/typed/boardtest", "jepsen") {
 			continue
@@ -348,7 +348,7 @@ func checkGlobals(t *testing.T, s *source, d *ast.GenDecl) {
 			case name.Name == "_", embeds, strings.Contains(said, "//go:embed"), strings.Contains(said, "constant: "):
 			case strings.HasPrefix(name.Name, "err") || strings.HasPrefix(name.Name, "Err"):
 			case s.dir == "client" && name.Name == "mutateLines": // all clients of a process take turns, and no result depends on it
-			case s.dir == "internal/keys/itemname" && name.Name == "process": // like a clock, it orders the posts of all clients of a process
+			case s.dir == "client/itemname" && name.Name == "process": // like a clock, it orders the posts of all clients of a process
 			case i < len(v.Values) && isSentinel(v.Values[i]):
 			default:
 				t.Errorf("%s: %s is a global variable", s.fset.Position(name.Pos()), name.Name)

@@ -11,7 +11,7 @@ func TestOneFunctionStartsAllProgramsOfUsers(t *testing.T) {
 	ownProgram := regexp.MustCompile(`^exec\.Command(Context)?\((ctx, )?("git"|self),`)
 	for _, s := range sources(t) {
 		isOfTheBinary := within(s.dir, "cmd/raftboard", "internal", "transport", "node") && !within(s.dir, "tools/e2e") && !s.test
-		if !isOfTheBinary || within(s.dir, "cmd/raftboard/internal/program", "internal/system/platform", "internal/testing") {
+		if !isOfTheBinary || within(s.dir, "cmd/raftboard/internal/program", "internal/platform", "internal/testing") {
 			continue
 		}
 		for _, call := range starts.FindAllString(s.text, -1) {

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc/encoding"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/network/transfer"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // Attachments lists the files that are attached to a version of a key, or the files that an item's job gets.

@@ -14,11 +14,11 @@ import (
 	"strings"
 	"syscall"
 
+	"raftboard/client/worker/attachfile"
+	"raftboard/client/worker/diskname"
 	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/attachfile"
-	"raftboard/internal/worker/diskname"
+	"raftboard/internal/platform"
 )
 
 // DownloadAll writes the given files of the version ref to dir/below/NAME, several at once. The parameter below is a path with

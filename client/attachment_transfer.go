@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
+	"raftboard/internal/errcode"
 )
 
 // This file has what uploads and downloads share: the limit on parallel transfers, and the retries on other nodes.

@@ -13,9 +13,9 @@ import (
 
 	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // Upload stores the first size bytes of r, and returns what a write needs in order to attach them: see Done, SetOptions,

@@ -5,9 +5,9 @@ import (
 	"context"
 	"path/filepath"
 
+	"raftboard/client/worker/attachfile"
 	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/attachfile"
 )
 
 // Hidden says what becomes of the hidden files below a directory, whose name or whose folder's name begins with a dot. With the zero

@@ -11,8 +11,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/worker/joblog"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/joblog"
 	wirepb "raftboard/transport/pb"
 )
 

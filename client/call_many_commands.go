@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"raftboard/internal/errors/partway"
+	"raftboard/client/partway"
 )
 
 // Some calls, such as Purge and PostAll, send many commands. This file has what they share.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // ClaimOptions of Claim and ClaimNext.

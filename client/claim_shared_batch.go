@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // Claims of the next item, alone or with a completion, share a commit when the loops of one Board make many at

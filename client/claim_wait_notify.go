@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // WithOnWait makes a claim call notify before it begins to wait. notify gets the answer that says what is in the claim's way. The

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
+	"raftboard/transport/transfer"
 )
 
 // claimWindow bounds the bytes of the claims and completions that a client has in flight. A grant brings the item's value, and

@@ -14,13 +14,13 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"raftboard/client/profile"
+	"raftboard/client/worker/secrets"
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/network/egress"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/secrets"
-	"raftboard/internal/worker/steps"
+	"raftboard/internal/platform"
+	"raftboard/transport/egress"
+	"raftboard/transport/inprocess"
 )
 
 // Config says where the nodes are and who the client is. A zero field takes its value from DefaultConfig.

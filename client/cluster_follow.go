@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"raftboard/client/profile"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/profile"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -11,7 +11,7 @@ import (
 	"unicode"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/invite"
+	"raftboard/transport/invite"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/grpc"
 
-	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // bulkLink is a separate connection to a node for attached files, so that no call waits behind them. For downloads, gRPC fits the

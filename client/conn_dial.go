@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
+	"raftboard/transport/transfer"
 )
 
 // This file finds an endpoint with a working connection, bounds how long that may take, and tells Config.OnState of failures and

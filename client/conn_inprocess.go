@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/network/transfer"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // InProcess makes the client with which a node's HTTP gateway acts for one caller. It never connects

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // express is a second connection to a node, which opens when calls on the first wait behind large values. It carries the

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/profile"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/invite"
-	"raftboard/internal/login/profile"
 	"raftboard/transport/certs"
+	"raftboard/transport/invite"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,12 +9,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/partway"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/partway"
-	"raftboard/internal/network/transfer"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/testing/planted"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // firstTry bounds the first try of a call; each further try may take twice as long, so

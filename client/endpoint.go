@@ -15,9 +15,9 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/keepalive"
 
-	"raftboard/internal/network/samecluster"
-	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/samecluster"
+	"raftboard/transport/transfer"
 )
 
 // connectTimeout bounds one attempt to reach a node. It is far below the time of a call,

@@ -12,11 +12,11 @@ import (
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/status"
 
+	"raftboard/client/profile"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/network/egress"
+	"raftboard/internal/errcode"
 	"raftboard/transport/certs"
+	"raftboard/transport/egress"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -76,7 +76,7 @@ func (e *Error) Is(target error) bool {
 	return false
 }
 
-// codeError is the sentinel of one code. A test holds the list below to the table in internal/errors/errcode.
+// codeError is the sentinel of one code. A test holds the list below to the table in internal/errcode.
 type codeError boardpb.Code
 
 func (c codeError) Error() string {

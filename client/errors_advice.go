@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // advice is the hint that the error's text shows. For two refusals that a new program often meets, an undeclared namespace and a

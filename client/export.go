@@ -20,7 +20,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/filearchive"
+	"raftboard/transport/filearchive"
 	wirepb "raftboard/transport/pb"
 )
 

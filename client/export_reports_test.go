@@ -6,8 +6,8 @@ import (
 	"context"
 	"sync/atomic"
 
+	"raftboard/client/worker/joblog"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/joblog"
 )
 
 // CountReports counts the reports that take a command of their own. Call it before any job prints.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/modeltext"
+	"raftboard/client/subkey"
+	"raftboard/client/tooldef"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/model/tooldef"
 )
 
 // fileInput has the arguments of all tools for files but mem_wait. Each schema admits only its own.

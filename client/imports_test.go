@@ -21,28 +21,28 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"golang.org/x/net", "golang.org/x/sys", "golang.org/x/text", // of gRPC itself
 	}
 	own := map[string]bool{"raftboard/client": true, "raftboard/fsm/pb": true, "raftboard/transport/pb": true,
-		"raftboard/internal/model/fence": true, "raftboard/internal/network/inprocess": true, "raftboard/internal/model/modeltext": true,
-		"raftboard/internal/system/platform": true, "raftboard/internal/errors/nextstep": true, "raftboard/internal/system/concurrent": true,
-		"raftboard/internal/format/jsonscan": true, "raftboard/internal/errors/errcode": true, "raftboard/internal/model/tooldef": true, "raftboard/internal/errors/hint": true,
-		"raftboard/fsm/attachname": true, "raftboard/internal/keys/subkey": true, "raftboard/internal/login/invite": true, "raftboard/internal/login/profile": true, "raftboard/internal/network/egress": true,
-		"raftboard/transport/certs":          true, // TLS: the standard library and gRPC
-		"raftboard/internal/worker/workpath": true, "raftboard/internal/errors/partway": true, "raftboard/internal/worker/workerlimit": true, "raftboard/internal/keys/keyset": true,
-		"raftboard/internal/worker/attachfile": true, "raftboard/internal/worker/kept": true, "raftboard/internal/format/units": true, "raftboard/internal/format/triggertext": true,
-		"raftboard/internal/network/transfer": true, "raftboard/internal/worker/joblog": true, "raftboard/internal/worker/redraw": true, "raftboard/fsm/logtail": true, "raftboard/internal/worker/secrets": true, "raftboard/internal/messages/recipient": true,
-		"raftboard/internal/worker/steps":    true,
+		"raftboard/internal/fence": true, "raftboard/transport/inprocess": true, "raftboard/client/modeltext": true,
+		"raftboard/internal/platform": true, "raftboard/internal/nextstep": true, "raftboard/internal/concurrent": true,
+		"raftboard/internal/jsonscan": true, "raftboard/internal/errcode": true, "raftboard/client/tooldef": true, "raftboard/internal/hint": true,
+		"raftboard/fsm/attachname": true, "raftboard/client/subkey": true, "raftboard/transport/invite": true, "raftboard/client/profile": true, "raftboard/transport/egress": true,
+		"raftboard/transport/certs":        true, // TLS: the standard library and gRPC
+		"raftboard/client/worker/workpath": true, "raftboard/client/partway": true, "raftboard/client/worker/workerlimit": true, "raftboard/client/keyset": true,
+		"raftboard/client/worker/attachfile": true, "raftboard/client/worker/kept": true, "raftboard/internal/units": true, "raftboard/client/triggertext": true,
+		"raftboard/transport/transfer": true, "raftboard/client/worker/joblog": true, "raftboard/client/worker/redraw": true, "raftboard/fsm/logtail": true, "raftboard/client/worker/secrets": true, "raftboard/client/recipient": true,
+		"raftboard/client/worker/steps":      true,
 		"raftboard/internal/testing/planted": true} // of the fault tests: empty without their build tag
-	own["raftboard/internal/network/samecluster"] = true
-	own["raftboard/internal/system/lazyregexp"] = true
+	own["raftboard/transport/samecluster"] = true
+	own["raftboard/internal/lazyregexp"] = true
 	own["raftboard/fsm/counts"] = true
-	own["raftboard/internal/worker/failkind"] = true
-	own["raftboard/internal/worker/posts"] = true
-	own["raftboard/internal/worker/diskname"] = true
-	own["raftboard/internal/keys/itemname"] = true
+	own["raftboard/client/worker/failkind"] = true
+	own["raftboard/client/worker/posts"] = true
+	own["raftboard/client/worker/diskname"] = true
+	own["raftboard/client/itemname"] = true
 	own["raftboard/fsm/leaseinfo"] = true
 	own["raftboard/fsm/lineage"] = true
 	own["raftboard/fsm/marktext"] = true
 	own["raftboard/fsm/duetime"] = true
-	own["raftboard/internal/format/filearchive"] = true
+	own["raftboard/transport/filearchive"] = true
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {
 		if own[path] {

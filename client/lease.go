@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"raftboard/client/worker/joblog"
+	"raftboard/client/worker/kept"
+	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/joblog"
-	"raftboard/internal/worker/kept"
-	"raftboard/internal/worker/posts"
-	"raftboard/internal/worker/steps"
 )
 
 // Lease is a grant of a key to a loop. Until its work ends the client renews it. It is

@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"raftboard/client/worker/attachfile"
+	"raftboard/client/worker/diskname"
 	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/attachfile"
-	"raftboard/internal/worker/diskname"
+	"raftboard/internal/errcode"
+	"raftboard/internal/platform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"raftboard/client/worker/joblog"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
-	"raftboard/internal/worker/joblog"
 )
 
 // Add adds what one call has used, such as 0.02 to "usd", to a count of this attempt. It does not wait for the board, and any

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"raftboard/internal/worker/diskname"
+	"raftboard/client/worker/diskname"
 )
 
 // otherDiskDelay is how long an item is postponed if this disk cannot hold the names of its files. It applies only where the board

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/worker/diskname"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/needs"
-	"raftboard/internal/worker/diskname"
 )
 
 // postWithFiles attaches files that each hold their own name.

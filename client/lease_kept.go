@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"raftboard/client/worker/attachfile"
+	"raftboard/client/worker/kept"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/attachfile"
-	"raftboard/internal/worker/kept"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/worker/kept"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/kept"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )

@@ -5,8 +5,8 @@ import (
 	"io"
 	"log/slog"
 
+	"raftboard/client/worker/joblog"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/joblog"
 )
 
 // Stderr returns a writer to the attempt's log, which [Board.Logs] and `raftboard logs` read. A write never fails and never

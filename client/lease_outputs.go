@@ -8,7 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
+	"raftboard/internal/errcode"
 )
 
 // leastPatience is how long even the output of a short job waits for the store.

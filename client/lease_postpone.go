@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"raftboard/client/worker/kept"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/units"
-	"raftboard/internal/worker/kept"
+	"raftboard/internal/units"
 )
 
 // MaxRetryAfter is the longest time for which an item can be postponed.

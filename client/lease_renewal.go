@@ -6,7 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,12 +8,12 @@ import (
 	"os"
 	"time"
 
+	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
+	"raftboard/client/worker/workerlimit"
 	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/worker/posts"
-	"raftboard/internal/worker/steps"
-	"raftboard/internal/worker/workerlimit"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 

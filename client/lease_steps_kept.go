@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
+	"raftboard/client/worker/kept"
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/kept"
-	"raftboard/internal/worker/steps"
 )
 
 // If the board has no room for a step's value, the value stays on this machine, and a later attempt stores it without running the step.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"raftboard/client"
-	"raftboard/internal/worker/kept"
+	"raftboard/client/worker/kept"
 )
 
 func TestAStepWhoseValueWasRefusedDoesNotRunAgain(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/steps"
 )
 
 // The board finds a step by its name alone, so a name that an attempt uses twice would get the wrong result.

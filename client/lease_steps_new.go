@@ -6,8 +6,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/steps"
 )
 
 // A step usually begins with a read, which looks for its stored result and checks the lease. This file tells when that

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
 	"raftboard/fsm/counts"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/posts"
-	"raftboard/internal/worker/steps"
 )
 
 var (

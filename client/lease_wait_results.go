@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/client/keyset"
+	"raftboard/client/worker/steps"
 	"raftboard/fsm/marktext"
-	"raftboard/internal/keys/keyset"
-	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
 )
 

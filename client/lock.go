@@ -12,9 +12,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/partway"
+	"raftboard/client/worker/workpath"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/partway"
-	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

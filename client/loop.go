@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"raftboard/client/worker/steps"
+	"raftboard/client/worker/workerlimit"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/worker/steps"
-	"raftboard/internal/worker/workerlimit"
+	"raftboard/internal/concurrent"
 )
 
 // Loop is one running activity of this principal on one board: what holds leases and

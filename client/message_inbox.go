@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"raftboard/client/recipient"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/messages/recipient"
 	wirepb "raftboard/transport/pb"
 )
 

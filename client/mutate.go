@@ -6,8 +6,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
 	"raftboard/internal/testing/planted"
+	"raftboard/transport/inprocess"
 )
 
 // mutateAttempts is SPEC KV-7: one attempt and three retries.

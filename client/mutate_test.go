@@ -13,8 +13,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
 	"raftboard/transport/clustertest"
+	"raftboard/transport/inprocess"
 )
 
 func plusOne(cur *boardpb.Entry) ([]byte, error) {

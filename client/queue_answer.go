@@ -11,7 +11,7 @@ import (
 
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

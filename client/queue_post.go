@@ -9,9 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/partway"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/partway"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // PostAllOptions are the options of PostAll. The zero value posts the list, or resumes it.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/keys/keyset"
+	"raftboard/client/keyset"
 )
 
 // An item can come after a pattern, which means after every item that matches it. PostAll must post those first,

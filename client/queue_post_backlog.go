@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/keyset"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/keyset"
 )
 
 // This file prepares a list for PostAll: it checks the items, puts prerequisites first, and cuts the list into batches.

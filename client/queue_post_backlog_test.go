@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/client/keyset"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/keys/keyset"
 )
 
 func TestABacklogKeepsItsOrderExceptForPrerequisites(t *testing.T) {

@@ -8,11 +8,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/worker/posts"
-	"raftboard/internal/worker/steps"
+	"raftboard/transport/inprocess"
 )
 
 // Enqueue posts up to 256 items in one commit, each with its priority, delay and prerequisites. It posts all of them or none,

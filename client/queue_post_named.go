@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/itemname"
+	"raftboard/client/worker/posts"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/itemname"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/worker/posts"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

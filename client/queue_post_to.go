@@ -8,10 +8,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/itemname"
+	"raftboard/client/worker/posts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/itemname"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/worker/posts"
+	"raftboard/transport/inprocess"
 )
 
 // PostToOptions are the options of PostTo.

@@ -10,9 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/triggertext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/triggertext"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

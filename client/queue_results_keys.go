@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

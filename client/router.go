@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"raftboard/internal/login/profile"
+	"raftboard/client/profile"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"raftboard/internal/login/profile"
-	"raftboard/internal/network/samecluster"
+	"raftboard/client/profile"
+	"raftboard/transport/samecluster"
 )
 
 // Beside the endpoints of its Config, a client uses those that it learns from the cluster or from Config.FindNodes.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/profile"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/profile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 	"raftboard/transport/clustertest"

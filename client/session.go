@@ -10,9 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/internal/network/transfer"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // maxPending bounds the calls in flight on one session; further calls wait. Claims that wait on the

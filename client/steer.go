@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"raftboard/client/partway"
+	"raftboard/client/subkey"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/partway"
-	"raftboard/internal/keys/subkey"
 )
 
 // maxSelectedKeys is how many keys one command may name.

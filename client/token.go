@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"raftboard/client/profile"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/profile"
 )
 
 // tokens is where the token of a client comes from. A file is read for each new stream and each call

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"sync"
 
+	"raftboard/client/modeltext"
+	"raftboard/client/subkey"
+	"raftboard/client/tooldef"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/model/tooldef"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"raftboard/internal/model/modeltext"
+	"raftboard/client/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/modeltext"
 )
 
 // ErrNeedsLoop tells the program that hosts a model that it ran a file tool without a loop. No retry by the model can succeed.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"strings"
 
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

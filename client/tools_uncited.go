@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/modeltext"
 )
 
 // A model often names a source in its text, and forgets to cite it. The tools that write then add a note to their answer.

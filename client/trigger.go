@@ -3,8 +3,8 @@ package client
 import (
 	"context"
 
+	"raftboard/client/triggertext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
+	"raftboard/transport/transfer"
 )
 
 // MaxWait is the longest that a claim may wait.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
 	"raftboard/internal/testing/planted"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // watchBuffer bounds what a watch holds for a consumer that is busy: so many messages of a node, each

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"raftboard/client/worker/attachfile"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/attachfile"
 )
 
 // WorkOptions of Board.Work. Work never runs two of the callbacks at the same time.

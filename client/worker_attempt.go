@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"time"
 
+	"raftboard/client/subkey"
+	"raftboard/client/worker/failkind"
+	"raftboard/client/worker/steps"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/network/transfer"
-	"raftboard/internal/worker/failkind"
-	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // Attempt tells how Board.Work's attempt at an item ended.

@@ -9,11 +9,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/worker/workerlimit"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/network/transfer"
-	"raftboard/internal/worker/workerlimit"
+	"raftboard/internal/nextstep"
+	"raftboard/transport/transfer"
 )
 
 // This file decides when a worker parks an item: at once after a permanent error, or at the worker's limit of attempts.

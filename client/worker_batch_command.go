@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/subkey"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/subkey"
 )
 
 // A work batch is one command with many claims, completions, failures and releases. Each is a WorkStep, which this file

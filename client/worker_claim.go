@@ -5,7 +5,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // A worker has one slot for each job that may run at once, and each slot claims for itself. Of the idle slots, only one waits on the

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"raftboard/internal/network/transfer"
+	"raftboard/transport/transfer"
 )
 
 // A worker that stops must still tell the board how its jobs have ended. The contexts here let such calls outlive

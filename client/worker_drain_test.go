@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 func TestItemsGoBackAfterTheDrainTimeoutEvenIfAJobIgnoresIt(t *testing.T) {

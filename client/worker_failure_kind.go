@@ -3,8 +3,8 @@ package client
 import (
 	"errors"
 
+	"raftboard/client/worker/failkind"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/failkind"
 )
 
 // failureKind tells the board what has failed an attempt.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/worker/failkind"
+	"raftboard/client/worker/redraw"
+	"raftboard/client/worker/workerlimit"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/failkind"
-	"raftboard/internal/worker/redraw"
-	"raftboard/internal/worker/workerlimit"
 )
 
 // This file sends the error of a job to the board. A failed attempt stores the error as its reason, which is a short text.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"raftboard/client"
+	"raftboard/client/worker/kept"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/kept"
 )
 
 func TestAResultThatFindsNoRoomIsStoredLaterWithoutItsJob(t *testing.T) {

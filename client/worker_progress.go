@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"raftboard/client/worker/diskname"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/diskname"
 	wirepb "raftboard/transport/pb"
 )
 

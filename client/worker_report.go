@@ -11,10 +11,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/worker/joblog"
+	"raftboard/client/worker/secrets"
 	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/joblog"
-	"raftboard/internal/worker/secrets"
 )
 
 // A report has the new output, progress and counts of attempts. Package joblog collects them, and this file sends them.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"raftboard/client/worker/workerlimit"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/workerlimit"
 )
 
 // checkRetryFor refuses a RetryFor that is out of range, or that another option contradicts.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/worker/steps"
+	"raftboard/client/worker/steps"
+	"raftboard/internal/concurrent"
 )
 
 // endSteps returns the error that ends an attempt whose function has returned err. A fault of one of the job's steps

@@ -3,8 +3,8 @@ package client
 import (
 	"context"
 
+	"raftboard/client/keyset"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/keyset"
 )
 
 // writes are the operations that a Board and a Loop share; they differ only in the

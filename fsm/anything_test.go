@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile/memfile"
 
 	"github.com/hashicorp/raft"
 )

@@ -12,7 +12,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // BenchmarkStep measures what one command costs a machine that holds 100,000 keys and as many

@@ -6,7 +6,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // The feature level of a cluster says which rules all its nodes know. It stays below this binary's level while an older

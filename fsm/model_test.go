@@ -13,7 +13,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile/memfile"
 )
 
 // naive is the board as SPEC §2 describes it, as plainly as it can be said: maps, and

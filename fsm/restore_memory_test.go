@@ -11,8 +11,8 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/values"
-	"raftboard/internal/system/valuefile"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile"
+	"raftboard/node/valuefile/memfile"
 )
 
 // restartWith goes on from a snapshot, which passes through no buffer.

@@ -6,7 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/valuefile"
+	"raftboard/node/valuefile"
 )
 
 // roomyBudget is one that no test uses up.

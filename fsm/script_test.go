@@ -20,7 +20,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile/memfile"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/budgettext"
+	"raftboard/internal/budgettext"
 )
 
 // wavesOf runs a queue on twelve slots until nothing starts, and returns how many jobs ran in each wave. A price below 0 is not reported.

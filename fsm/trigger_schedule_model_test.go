@@ -12,7 +12,7 @@ import (
 
 	"raftboard/fsm/budget"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/schedule"
+	"raftboard/node/schedule"
 )
 
 // modelSchedule is due at the multiples of a period, so that the model needs no calendar.

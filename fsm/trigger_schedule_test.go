@@ -9,7 +9,7 @@ import (
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/schedule"
+	"raftboard/node/schedule"
 )
 
 const scheduleDayMs, scheduleYearMs = 86_400_000, 365 * 86_400_000

@@ -14,8 +14,8 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/values"
-	"raftboard/internal/system/valuefile"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile"
+	"raftboard/node/valuefile/memfile"
 )
 
 // valuesRig has a file of values, and a board with 20 items, 20 findings, and a loop that holds claims/0 with a step.

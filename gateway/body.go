@@ -10,7 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/problem"
-	"raftboard/internal/format/jsonscan"
+	"raftboard/internal/jsonscan"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"raftboard/internal/format/jsonscan"
+	"raftboard/internal/jsonscan"
 )
 
 // The bodies above smallBodyBytes share two bounds. The smaller ones need none, because each takes less memory than its

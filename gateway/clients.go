@@ -7,7 +7,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/caller"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 const maxIdleClients = 4096

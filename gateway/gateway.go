@@ -13,7 +13,7 @@ import (
 	"raftboard/gateway/mcp"
 	"raftboard/gateway/problem"
 	"raftboard/gateway/ui"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 type gateway struct {

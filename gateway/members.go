@@ -6,7 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/httpapi"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 // maxMembersHeader leaves room in the 4 KiB that nginx allows for all headers of an answer.

@@ -11,7 +11,7 @@ import (
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // openBoltFile opens a bolt file. Bbolt maps the file and trusts what it finds there: behind the

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/node/wal"
 )
 

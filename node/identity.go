@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/system/lazyregexp"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/lazyregexp"
+	"raftboard/internal/platform"
 	"raftboard/internal/testing/planted"
 )
 

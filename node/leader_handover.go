@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 	"raftboard/internal/testing/planted"
 )
 

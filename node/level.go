@@ -13,7 +13,7 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // levelSteps returns the commands that raise the feature level, one level each. No level may be skipped: an old binary that is

@@ -8,7 +8,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // LowestServedLevel is the lowest feature level at which a cluster serves its boards. Below it, a node only replays the log,

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // Refused is an answer to a change of the membership that would not be right to make, with

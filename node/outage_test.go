@@ -9,9 +9,9 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/notready"
 	"raftboard/node"
 	"raftboard/node/nodetest"
+	"raftboard/node/notready"
 )
 
 // startSlowly starts a cluster that takes 100 ms to apply an entry while slow is set, and creates ten boards in it.

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // NotDone says that a command was definitely not proposed: it may be repeated anywhere.

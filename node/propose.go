@@ -17,8 +17,8 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/schedule"
 	"raftboard/internal/testing/planted"
+	"raftboard/node/schedule"
 )
 
 const (

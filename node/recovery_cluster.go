@@ -15,7 +15,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/values"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // A recovery builds the new data in stagingDir, and then commits by writing recoveringVersion into the version

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/internal/testing/needs"
 )
 

@@ -14,8 +14,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/values"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/system/valuefile"
+	"raftboard/internal/platform"
+	"raftboard/node/valuefile"
 )
 
 // Survivor is all that a stopped node has: its newest readable snapshot, and every log entry after it. Nobody

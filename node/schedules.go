@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"raftboard/internal/schedule"
+	"raftboard/node/schedule"
 )
 
 // dueAtOnce is how many commands for due schedules are proposed at once, and so the most that one log entry holds.

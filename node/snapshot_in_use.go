@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // finishDespiteReaders handles the error of closing a snapshot on Windows. At that point the library renames the new folder and

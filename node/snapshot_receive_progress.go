@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/errors/notready"
+	"raftboard/node/notready"
 )
 
 // arrivingSnapshot counts the bytes of a leader's snapshot, which can take minutes over a thin link.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 const unappliedHint = "try again, or at another node; if the majority is lost for good, see raftboard recover --help"

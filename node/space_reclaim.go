@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // A node needs only its newest snapshot and the log after it. The older snapshots guard against damage to the newest. A node whose

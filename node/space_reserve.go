@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/node/wal"
 )
 

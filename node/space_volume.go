@@ -1,6 +1,6 @@
 package node
 
-import "raftboard/internal/system/platform"
+import "raftboard/internal/platform"
 
 // volumeCopies is how often a node's volume must hold the disk budget. These are the copies of the boards:
 //

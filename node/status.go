@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/internal/errors/notready"
+	"raftboard/node/notready"
 )
 
 // Status is what a node says of itself.

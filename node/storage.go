@@ -14,9 +14,9 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"raftboard/internal/system/platform"
-	"raftboard/internal/system/valuefile"
+	"raftboard/internal/platform"
 	"raftboard/internal/testing/planted"
+	"raftboard/node/valuefile"
 	"raftboard/node/wal"
 )
 

@@ -3,7 +3,7 @@ package node
 import (
 	"path/filepath"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // Fingerprint tells this data directory from a copy of its files, which has the same node and cluster ids. A directory that was

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // checkAccess finds files that this user may not use. Later they would be taken for damaged, and a snapshot would

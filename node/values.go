@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"raftboard/fsm/values"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/system/valuefile"
+	"raftboard/internal/platform"
 	"raftboard/internal/testing/planted"
+	"raftboard/node/valuefile"
 )
 
 // A node keeps large values in a scratch file and not in memory (package valuefile). The space of a removed value becomes free

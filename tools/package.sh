@@ -30,7 +30,7 @@ export SOURCE_DATE_EPOCH
 # A commit without a tag sorts before the next release and after earlier commits, so that apt upgrades in order.
 commit_version() {
   if ! git describe --tags --match 'v[0-9]*' --exact-match 2>/dev/null; then
-    sed -n 's/^const Next = "\(.*\)"$/\1/p' internal/system/release/release.go
+    sed -n 's/^const Next = "\(.*\)"$/\1/p' cmd/raftboard/internal/release/release.go
     echo "-dev.$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).$(git rev-parse --short=7 HEAD)"
   fi
   git diff --quiet HEAD || echo .dirty

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/node"
 	"raftboard/transport/internal/backups"
 	"raftboard/transport/internal/monitor"

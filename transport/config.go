@@ -15,9 +15,9 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
 	"raftboard/node"
 	"raftboard/transport/certs"
+	"raftboard/transport/inprocess"
 	"raftboard/transport/internal/service"
 	"raftboard/transport/internal/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // goesAlong tells whether a copy of the data directory gets its own copy of dir, which is absolute and need not exist yet. It does

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 )

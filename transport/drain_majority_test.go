@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )

@@ -11,13 +11,13 @@ import (
 	"slices"
 	"time"
 
-	"raftboard/internal/login/invite"
 	"raftboard/node"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/enroll"
 	"raftboard/transport/internal/grpcapi"
 	"raftboard/transport/internal/wire"
+	"raftboard/transport/invite"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/invite"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
+	"raftboard/transport/invite"
 	wirepb "raftboard/transport/pb"
 )
 

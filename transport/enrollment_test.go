@@ -21,10 +21,10 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/invite"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 	"raftboard/transport/clustertest"
+	"raftboard/transport/invite"
 )
 
 // enrolled is a cluster that was founded with Init. A member starts with the Enrollment that has its index.

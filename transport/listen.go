@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/node"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/enroll"

@@ -4,7 +4,7 @@ import (
 	"math"
 	"path/filepath"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/transport/internal/query"
 )
 

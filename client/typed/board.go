@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/login/nodesfile"
-	"raftboard/internal/login/profile"
+	"raftboard/client/nodesfile"
+	"raftboard/client/profile"
 	"raftboard/transport/certs"
 )
 

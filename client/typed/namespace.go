@@ -8,8 +8,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/hint"
+	"raftboard/internal/nextstep"
 )
 
 // This file rewrites the hints of refused keys, so that they name this package's functions and the command that adds a namespace.

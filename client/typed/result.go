@@ -8,9 +8,9 @@ import (
 	"os"
 
 	"raftboard/client"
+	"raftboard/client/worker/resultwait"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/resultwait"
 )
 
 // inJobKey marks the context of a job.

@@ -6,7 +6,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/typed/internal/roundtrip"
-	"raftboard/internal/worker/steps"
+	"raftboard/client/worker/steps"
 )
 
 // Step runs fn and stores its result under a name. If an attempt at this item has done that before, on any machine, Step

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/worker/workpath"
+	"raftboard/client/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/typed/internal/roundtrip"
+	"raftboard/client/worker/workerlimit"
 	"raftboard/fsm/marktext"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/workerlimit"
+	"raftboard/internal/platform"
 )
 
 // WorkOptions are those of package client, with two other defaults. Without MaxAttempts, an item is parked after three

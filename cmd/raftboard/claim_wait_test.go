@@ -18,7 +18,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/gatewaytest"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport/clustertest"
 )
 

@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/data"
 	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/hint"
 )
 
 // commandNode runs command lines in this process against a node of its own.

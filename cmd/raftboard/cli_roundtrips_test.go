@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"raftboard/internal/login/profile"
+	"raftboard/client/profile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 	"raftboard/transport/clustertest"

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"raftboard/client/jsonform"
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/data"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/login/profile"
 )
 
 // leaves lists every command that does something.

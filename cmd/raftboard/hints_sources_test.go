@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 var (

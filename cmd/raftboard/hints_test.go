@@ -17,8 +17,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/hint"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -41,7 +41,7 @@ func flagNames(root *cobra.Command) map[string]bool {
 func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 	known := flagNames(testApp().root())
 	seen := 0
-	for _, dir := range []string{".", "internal/*", "demo", "exitcode", "../../client", "../../node", "../../transport", "../../fsm", "../../fsm/board", "../../internal/errors/nextstep", "../../internal/errors/hint"} {
+	for _, dir := range []string{".", "internal/*", "demo", "exitcode", "../../client", "../../node", "../../transport", "../../fsm", "../../fsm/board", "../../internal/nextstep", "../../internal/hint"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", dir, len(files), err)

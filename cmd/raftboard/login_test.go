@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/login/profile"
+	"raftboard/client/profile"
 )
 
 // loggedIn is a user whose commands must succeed.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/internal/testing/needs"
 )
 

@@ -15,16 +15,16 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/client/partway"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	_ "raftboard/cmd/raftboard/internal/firstgc" // it must act before main
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/manual"
+	"raftboard/cmd/raftboard/internal/release"
 	"raftboard/cmd/raftboard/internal/server"
 	"raftboard/cmd/raftboard/internal/winshell"
 	"raftboard/cmd/raftboard/internal/work"
-	"raftboard/internal/errors/partway"
-	"raftboard/internal/system/release"
 )
 
 func main() { os.Exit(realMain()) }

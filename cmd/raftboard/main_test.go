@@ -22,7 +22,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // TestMain lets the test binary be raftboard itself when it is called by that name: the scripts

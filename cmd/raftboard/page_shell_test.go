@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // shellBlocksOf returns the blocks of a page that a reader pastes into a shell, a script or a crontab.

@@ -19,7 +19,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/internal/testing/needs"
 	"raftboard/node/tracefile"
 )

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/localcluster"
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/deploy/localcluster"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 var growthRows = flag.Int("growth-rows", 1_000_000, "rows of the larger job of BenchmarkGrowth")

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
+	"raftboard/client/localcluster"
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )

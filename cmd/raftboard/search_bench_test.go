@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -23,10 +23,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"raftboard/client"
+	"raftboard/client/localcluster"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/deploy/localcluster"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 var hashDir = flag.String("hash-dir", "", "the directory whose files the workers hash (default: 60 generated files)")

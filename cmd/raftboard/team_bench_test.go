@@ -17,7 +17,7 @@ import (
 	"raftboard/cmd/raftboard/bench"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/mcp"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 var (

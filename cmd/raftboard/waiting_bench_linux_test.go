@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 func threeNodes(b *testing.B) *scale {

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 func TestAProgramBehindAShellGetsTimeToEndAfterSIGTERM(t *testing.T) {

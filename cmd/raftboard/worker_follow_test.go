@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/profile"
 	"raftboard/client/typed"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 func (u loggedIn) until(what string, holds func() bool) {

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/localcluster"
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/deploy/localcluster"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -18,7 +18,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/testing/needs"
 )
 

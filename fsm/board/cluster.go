@@ -10,7 +10,7 @@ import (
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // constant: the operations on the cluster's own record.

@@ -5,7 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // AsOf is the board as it was right after the commit rev, or as it is if rev is 0. Get,

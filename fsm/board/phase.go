@@ -9,7 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // The cases of `not_ready` of a phase, and of what its data may be, in Result.Field.

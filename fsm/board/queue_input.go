@@ -10,7 +10,7 @@ import (
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // The input of an item is the version of its key that posted it. Later versions may be checkpoints or the result. This

@@ -7,7 +7,7 @@ import (
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // A reviewing job can send an item's result back, so that the item runs again and is reviewed again. Each such round uses

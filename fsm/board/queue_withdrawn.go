@@ -10,7 +10,7 @@ import (
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // This file tells readers which results no longer stand. lineage.Standing explains the kinds.

@@ -6,7 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // constant: the operations of a restore.

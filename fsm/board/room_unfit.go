@@ -8,7 +8,7 @@ import (
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // A worker with the policy until_empty exits when it runs out of work, and does not wait for room. So it loses a result that a

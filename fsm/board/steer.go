@@ -8,7 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/budgettext"
+	"raftboard/internal/budgettext"
 )
 
 // To steer is to change work that was posted: to cancel, retry or edit items, and to set the rules of queues. This file

@@ -7,7 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/budgettext"
+	"raftboard/internal/budgettext"
 )
 
 // The values of Result.Field in refusals about steering, which means cancelling, retrying or editing items and setting the

@@ -11,7 +11,7 @@ import (
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // WhyRow is one thing that explains how a key or a phase stands: who is concerned, since when,

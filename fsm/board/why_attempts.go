@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // whyAttempts makes the rows of `raftboard why` that say how the last attempt at an item ended, which failure came before

@@ -9,8 +9,8 @@ import (
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/budgettext"
+	"raftboard/internal/budgettext"
+	"raftboard/internal/hint"
 )
 
 // `raftboard why KEY` explains an item in rows. This file makes the rows about what the item waits for, who may claim it,

@@ -9,7 +9,7 @@ import (
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // These rows of `raftboard why` concern the sources of an item: those that it needs, comes after, or was triggered by. An

@@ -6,7 +6,7 @@ import (
 	"raftboard/fsm/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/retryfor"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // whyRetries makes the rows of `raftboard why` that say what the failures and crashes of a waiting item mean for its next

@@ -11,7 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/question"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // These rows of `raftboard why` concern jobs that wait for other items (see suspend.go). A wait that is over keeps its answer

@@ -9,7 +9,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // whyWorkers makes the rows of `raftboard why` that say where a held item runs, or why no worker takes a ready one.

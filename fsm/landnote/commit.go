@@ -1,6 +1,6 @@
 package landnote
 
-import "raftboard/internal/system/lazyregexp"
+import "raftboard/internal/lazyregexp"
 
 var commitForm = lazyregexp.New(`^([0-9a-f]{40}|[0-9a-f]{64})$`) // constant: SHA-1 or SHA-256
 

@@ -5,7 +5,7 @@ import (
 
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // The words for a result that no longer stands, and for one that was made without some of its input.

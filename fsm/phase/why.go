@@ -8,7 +8,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // Why explains how a phase stands: who works on it, what it waits for, what waits for it, and what

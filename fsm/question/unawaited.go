@@ -5,7 +5,7 @@ import (
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // The cases of WhyUnawaited, in Result.Field.

@@ -8,7 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/budgettext"
+	"raftboard/internal/budgettext"
 )
 
 func compareBudgets(a, b *boardpb.QueueBudget) int {

@@ -13,7 +13,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/stall"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/budgettext"
+	"raftboard/internal/budgettext"
 )
 
 // A trigger on stalls posts a notice when the items of its pattern have made no progress for a set time. Package

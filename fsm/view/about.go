@@ -5,7 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // A view normally shows the newest entries. A view "about" a topic is ranked: it shows those that match best.

@@ -7,7 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/model/fence"
+	"raftboard/internal/fence"
 )
 
 // File is the answer to an operation on files as a text for the message of a tool (SPEC SM-13,

@@ -3,7 +3,7 @@ package view
 import (
 	"unicode/utf8"
 
-	"raftboard/internal/model/fence"
+	"raftboard/internal/fence"
 )
 
 // rendered is text that may be shown to another: what was stored, made harmless, and its

@@ -3,7 +3,7 @@ package caller
 import (
 	"strings"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // quotedString is a constant: a string as RFC 9651 writes it in a header, but not the empty one.

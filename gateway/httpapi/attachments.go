@@ -7,10 +7,10 @@ import (
 	"path"
 	"strings"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/problem"
-	"raftboard/internal/format/jsonform"
 )
 
 func batchRoutes() group {

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/triggertext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/triggertext"
 )
 
 func boardAdminRoutes() group {

@@ -14,7 +14,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonscan"
+	"raftboard/internal/jsonscan"
 )
 
 // maxElements bounds an array or object that is decoded into Go values. No operation takes as many.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonscan"
+	"raftboard/internal/jsonscan"
 )
 
 // maxDecodedBytes bounds the Go values that a body is decoded into, which can be a hundred times larger than their JSON. The longest

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/problem"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/format/jsonform"
 )
 
 func hookRoutes() group {

@@ -3,11 +3,11 @@ package httpapi
 import (
 	"time"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/caller"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
+	"raftboard/transport/inprocess"
 )
 
 // The routes by which a client follows the cluster to other nodes.

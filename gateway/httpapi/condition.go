@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/subkey"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // etag names a version. It includes the incarnation because a restored board reuses version numbers.

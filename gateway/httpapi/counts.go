@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // Counts are the amounts that a job reports about its attempt, such as tokens or dollars. The

@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

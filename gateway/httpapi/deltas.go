@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
 )
 
 // listEnded tells which of the caller's leases and locks were taken from it. It only reads, but

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/problem"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/format/jsonform"
 )
 
 const filesRoot = "/shared_memory"

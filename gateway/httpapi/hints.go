@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/meant"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/nextstep"
 )
 
 // This file words the next step after an unknown route, and after a key that no namespace has.

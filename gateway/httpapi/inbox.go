@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/readmarks"
+	"raftboard/client/recipient"
+	"raftboard/client/subkey"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/messages/readmarks"
-	"raftboard/internal/messages/recipient"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

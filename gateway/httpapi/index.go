@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
 )
 
 func (a *api) indexRoutes() group {

@@ -1,8 +1,8 @@
 package httpapi
 
 import (
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"raftboard/client"
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
 )
 
 type invitationInput struct {

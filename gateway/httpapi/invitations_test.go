@@ -15,10 +15,10 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"raftboard/internal/login/invite"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 	"raftboard/transport/clustertest"
+	"raftboard/transport/invite"
 )
 
 // A securedNode has TLS and tokens. Its operator signs in with the node's certificate, and its stranger has no credential.

@@ -7,10 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/jsonform"
+	"raftboard/client/worker/resultwait"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/worker/resultwait"
+	"raftboard/internal/hint"
 )
 
 const defaultResultWait = 30 * time.Second

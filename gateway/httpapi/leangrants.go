@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"raftboard/client/jsonform"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
 )
 
 const (

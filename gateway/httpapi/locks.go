@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/jsonform"
+	"raftboard/client/worker/workpath"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

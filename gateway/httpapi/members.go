@@ -3,8 +3,8 @@ package httpapi
 import (
 	"cmp"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 )
 
 func memberRoutes() group {

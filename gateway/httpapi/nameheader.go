@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // nameHeader is a constant: the headers in which people try to give their name.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 	"raftboard/transport/clustertest"
 )
 

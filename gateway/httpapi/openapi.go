@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 // openAPI generates the document that describes the route table.

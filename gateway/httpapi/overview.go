@@ -3,10 +3,10 @@ package httpapi
 import (
 	"cmp"
 
+	"raftboard/client/jsonform"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/model/modeltext"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

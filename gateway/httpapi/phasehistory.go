@@ -3,8 +3,8 @@ package httpapi
 import (
 	"errors"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

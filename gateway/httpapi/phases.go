@@ -3,9 +3,9 @@ package httpapi
 import (
 	"time"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/nextstep"
 )
 
 func phaseRoutes() group {

@@ -5,11 +5,11 @@ import (
 	"errors"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/worker/posts"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/worker/posts"
 )
 
 // toQueue has the members of a post whose keys the node generates.

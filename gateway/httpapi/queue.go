@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/subkey"
+	"raftboard/client/triggertext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/triggertext"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/network/inprocess"
+	"raftboard/internal/hint"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -2,10 +2,10 @@ package httpapi
 
 import (
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/budgettext"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/network/inprocess"
+	"raftboard/internal/budgettext"
+	"raftboard/transport/inprocess"
 )
 
 func listRules(q *request, in *struct {

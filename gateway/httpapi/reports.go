@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/caller"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
 )
 
 // report tells how one attempt is going: its progress, its counts and its output.

@@ -10,16 +10,16 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/partway"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/caller"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/meant"
 	"raftboard/gateway/problem"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/errors/partway"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/network/inprocess"
+	"raftboard/internal/nextstep"
+	"raftboard/transport/inprocess"
 )
 
 const (

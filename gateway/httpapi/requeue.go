@@ -12,9 +12,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

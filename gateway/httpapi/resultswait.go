@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/triggertext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 

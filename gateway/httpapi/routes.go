@@ -3,7 +3,7 @@ package httpapi
 import (
 	"reflect"
 
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
 )
 
 // groups is the route table.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/keyset"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/keys/keyset"
 	wirepb "raftboard/transport/pb"
 )
 

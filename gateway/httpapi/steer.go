@@ -12,10 +12,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/subkey"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

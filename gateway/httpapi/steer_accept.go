@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"raftboard/client"
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
 )
 
 func acceptItems(q *request, in *struct {

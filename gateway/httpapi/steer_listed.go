@@ -10,9 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/subkey"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/keys/subkey"
 )
 
 // A dry run with list names its items, each with an etag. A request with those in if_match changes exactly them.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"raftboard/client"
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
 )
 
 // steeredCounts is the shape of the counts that a refusal has if it follows a partial cancel, retry or edit.

@@ -2,10 +2,10 @@ package httpapi
 
 import (
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 )
 
 func tokenRoutes() group {

@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/format/jsonform"
 )
 
 func toolRoutes() group {

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"strings"
 
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

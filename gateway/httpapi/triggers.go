@@ -4,8 +4,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 )
 
 func triggerRoutes() group {

@@ -9,13 +9,13 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/fsm/counts"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/network/inprocess"
+	"raftboard/internal/hint"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

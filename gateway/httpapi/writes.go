@@ -8,11 +8,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/keyset"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/keys/keyset"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 // underLease is embedded in the input of a write that a holder can make under its lease.

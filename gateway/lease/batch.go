@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
+	"raftboard/client/subkey"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 // MaxBatch is the most items that one call claims, finishes or renews.

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/subkey"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/testing/planted"
+	"raftboard/transport/inprocess"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 // Heartbeat renews a lease by extendMs, or by its own duration if that is nil. It ignores the

@@ -6,8 +6,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

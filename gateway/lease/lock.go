@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"raftboard/client"
+	"raftboard/client/worker/workpath"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/worker/workpath"
+	"raftboard/transport/inprocess"
 )
 
 // heartbeatsAtOnce lets the heartbeats of a large grant share commits.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // pathHashBytes is the length of the hash that stands for a path in a handle. It only has to tell

@@ -13,11 +13,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
+	"raftboard/client/subkey"
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/gateway/lease"
-	"raftboard/internal/keys/subkey"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )

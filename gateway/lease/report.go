@@ -8,7 +8,7 @@ import (
 	"raftboard/client"
 	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

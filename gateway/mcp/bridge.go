@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/profile"
+	"raftboard/client/worker/secrets"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/worker/secrets"
 )
 
 const (

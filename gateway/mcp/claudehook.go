@@ -6,8 +6,8 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"raftboard/client/jsonform"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/format/jsonform"
 )
 
 // hookTool is what a Claude Code hook of the type mcp_tool calls. The hook thereby runs in the agent's own session,

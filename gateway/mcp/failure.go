@@ -6,8 +6,8 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"raftboard/client/jsonform"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/format/jsonform"
 )
 
 // ServeFailure is Serve for a bridge whose settings cannot be used. It lists the tools, and each one answers with the cause.

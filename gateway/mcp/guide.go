@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/model/modeltext"
 )
 
 // The guide is a text that tells a model how to work on its board. This file adds it to the first

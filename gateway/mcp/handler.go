@@ -21,8 +21,8 @@ import (
 	"raftboard/gateway/lease"
 	"raftboard/gateway/problem"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/format/jsonscan"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/jsonscan"
+	"raftboard/internal/lazyregexp"
 )
 
 // handler is the /mcp endpoint of a node.

@@ -15,7 +15,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/model/modeltext"
 )
 
 // describeWithin limits the read of a board's settings. A host (an MCP client) wants the tools listed within ten seconds, and a dead

@@ -13,7 +13,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // maxLine is large enough for a message with the largest value of a key, even if every byte of that value is escaped.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 func TestHintsNameRoutesAndOthersTextStaysAsItIs(t *testing.T) {

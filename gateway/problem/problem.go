@@ -7,10 +7,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/errcode"
+	"raftboard/internal/nextstep"
 )
 
 // Write answers with a refusal, or with an outcome other than ok.

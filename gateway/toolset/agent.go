@@ -9,7 +9,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // Agent is who calls a tool. Its leases belong to a loop, which is a session on the board. If its Caller

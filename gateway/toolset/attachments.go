@@ -10,12 +10,12 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
+	"raftboard/client/tooldef"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/fence"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/model/tooldef"
-	"raftboard/internal/network/inprocess"
+	"raftboard/internal/fence"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

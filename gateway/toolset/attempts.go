@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/model/fence"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/fence"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

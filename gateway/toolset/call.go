@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
+	"raftboard/client/partway"
+	"raftboard/client/tooldef"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/partway"
-	"raftboard/internal/format/jsonscan"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/model/tooldef"
+	"raftboard/internal/jsonscan"
 )
 
 // MaxWait caps every wait, because several hosts (the programs that run a model) cut a call off after a minute.

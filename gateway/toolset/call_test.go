@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/gatewaytest"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/model/modeltext"
 	"raftboard/transport/clustertest"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/tooldef"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/tooldef"
 )
 
 // Effect is what a tool can do to the board.

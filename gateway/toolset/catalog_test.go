@@ -9,9 +9,9 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"raftboard/client/modeltext"
 	"raftboard/fsm/state"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/model/modeltext"
 )
 
 func toolsOf(t *testing.T, names string) []toolset.Tool {

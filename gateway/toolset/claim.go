@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/model/modeltext"
 )
 
 // unattendedTTL is the default duration of a lease that nobody renews for the model. A namespace's

@@ -9,15 +9,15 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/modeltext"
+	"raftboard/client/triggertext"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/budgettext"
-	"raftboard/internal/format/triggertext"
-	"raftboard/internal/model/fence"
-	"raftboard/internal/model/modeltext"
+	"raftboard/internal/budgettext"
+	"raftboard/internal/fence"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 

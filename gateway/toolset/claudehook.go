@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/modeltext"
+	"raftboard/client/worker/workpath"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

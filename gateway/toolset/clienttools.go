@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/internal/model/tooldef"
+	"raftboard/client/tooldef"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
+	"raftboard/transport/inprocess"
 )
 
 // The depth of an item counts the triggers that led to it. A cycle of triggers ends only if each

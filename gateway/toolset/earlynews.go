@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

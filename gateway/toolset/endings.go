@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

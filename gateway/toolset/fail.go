@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/worker/workerlimit"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/worker/workerlimit"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/keyset"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/keyset"
 	wirepb "raftboard/transport/pb"
 )
 

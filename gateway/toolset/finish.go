@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/modeltext"
+	"raftboard/client/subkey"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/keys/subkey"
-	"raftboard/internal/model/modeltext"
 )
 
 func finishTool() Tool {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/model/tooldef"
+	"raftboard/client/tooldef"
 )
 
 // The schemas are written by hand: those inferred from Go types allow null, which some models' APIs reject.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 const (

@@ -8,10 +8,10 @@ import (
 	"sync"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/modeltext"
 	"raftboard/fsm/landnote"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/model/modeltext"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

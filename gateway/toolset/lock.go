@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/worker/workpath"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/worker/workpath"
 )
 
 func lockTool() Tool {

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
+	"raftboard/client/readmarks"
+	"raftboard/client/recipient"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/messages/readmarks"
-	"raftboard/internal/messages/recipient"
-	"raftboard/internal/model/fence"
-	"raftboard/internal/model/modeltext"
+	"raftboard/internal/fence"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

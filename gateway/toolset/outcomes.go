@@ -11,15 +11,15 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/modeltext"
+	"raftboard/client/triggertext"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/reasons"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/triggertext"
-	"raftboard/internal/model/fence"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/fence"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

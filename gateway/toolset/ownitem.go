@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // nextStep returns the last sentence of the answer to an agent that has ended a lease.

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/model/fence"
-	"raftboard/internal/model/modeltext"
+	"raftboard/internal/fence"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -12,10 +12,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/client/keyset"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/keyset"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 // postTo answers a call of bb_post that names a queue instead of keys. Each item gets a generated key in that queue.

@@ -10,7 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 func steerTool() Tool {

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
+	"raftboard/client/tooldef"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/fence"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/model/tooldef"
+	"raftboard/internal/fence"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/model/fence"
-	"raftboard/internal/model/modeltext"
+	"raftboard/internal/fence"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 	wirepb "raftboard/transport/pb"
 )
 

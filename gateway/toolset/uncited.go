@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"raftboard/client"
-	"raftboard/internal/model/modeltext"
+	"raftboard/client/modeltext"
 )
 
 // uncited returns a note for the model about records that its text mentions, but that are missing from the write's

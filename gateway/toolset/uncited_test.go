@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/client/modeltext"
 	"raftboard/fsm/state"
 	"raftboard/fsm/view"
-	"raftboard/internal/model/modeltext"
 )
 
 func TestEveryGuideShowsHowToCite(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/model/modeltext"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/jepsen/history"
 	wirepb "raftboard/transport/pb"
 )

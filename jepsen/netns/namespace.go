@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // namespaces is where iproute2 keeps the named ones.

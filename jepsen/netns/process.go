@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/jepsen/history"
 	"raftboard/transport"
 )

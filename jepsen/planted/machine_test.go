@@ -16,8 +16,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/transcript"
 	"raftboard/fsm/values"
-	"raftboard/internal/testing/memfile"
 	"raftboard/jepsen/planted"
+	"raftboard/node/valuefile/memfile"
 )
 
 // machine is one replica without a log: entries are applied as they come.

@@ -10,9 +10,9 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/jepsen/history"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

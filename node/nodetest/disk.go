@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/testing/memfile"
 	"raftboard/node"
+	"raftboard/node/valuefile/memfile"
 )
 
 // Disk is what a node has stored. It outlives the node, and it can be slow, hang, fail, lose

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // Files is the directory of a log. What was made or removed is sure to stay so after Sync.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // keeper does off the path of an append what changes the directory: it makes the next segment

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"raftboard/client/localcluster"
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/deploy/localcluster"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 // etcd is three of its nodes.

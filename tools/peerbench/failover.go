@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 var failovers = flag.Int("failovers", 100, "how often BenchmarkFailovers kills the leader")

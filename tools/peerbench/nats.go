@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 // natsCluster is three NATS servers with JetStream.

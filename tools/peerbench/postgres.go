@@ -17,7 +17,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 // debianPostgres matches the directories in which Debian keeps the server's programs, which are not on the PATH.

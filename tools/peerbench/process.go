@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 const (

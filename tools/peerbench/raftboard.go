@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"syscall"
 
+	"raftboard/client/localcluster"
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/deploy/localcluster"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 const fillCallers = 128 // who make the writes that a node has to have again

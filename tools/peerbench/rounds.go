@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // options of a run.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/localcluster"
 	"raftboard/cmd/raftboard/bench"
-	"raftboard/deploy/localcluster"
 )
 
 var (

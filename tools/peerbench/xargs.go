@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/login/profile"
+	"raftboard/client/profile"
 )
 
 const commandJobs = 4 // how many commands run at once in the workload work-command

@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 const (

@@ -3,7 +3,7 @@ package certs
 import (
 	"path/filepath"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // WriteBundle writes this authority's certificate, without its key, to a file. While one authority replaces another, it writes

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // CheckEvery is how often Keep looks whether the files have changed.

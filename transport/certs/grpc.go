@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/peer"
 
-	"raftboard/internal/network/samecluster"
+	"raftboard/transport/samecluster"
 )
 
 // client is what a gRPC connection is dialled with.

@@ -3,7 +3,7 @@ package certs
 import (
 	"crypto/tls"
 
-	"raftboard/internal/network/samecluster"
+	"raftboard/transport/samecluster"
 )
 
 // forOwnCluster makes config turn away callers that ask for another cluster; a caller can name a cluster in its TLS hello. Such a

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // pipeBytes are in flight in one direction of a connection at most.

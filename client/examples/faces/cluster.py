@@ -37,7 +37,7 @@ def forget_environment() -> None:
 def free_addresses(count: int) -> list[str]:
     """Return addresses with free ports, below the range that the system gives to outgoing connections.
 
-    Like deploy/localcluster, this process binds the UDP port with the same number, and holds it until it exits.
+    Like client/localcluster, this process binds the UDP port with the same number, and holds it until it exits.
     Other clusters try that UDP port first too, so they keep off the TCP port.
     """
     found: set[str] = set()

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 // Host is the side of an example that starts members, breaks things, and watches.

@@ -27,7 +27,7 @@ export async function until<T>(condition: () => T | Promise<T>): Promise<NonNull
 
 /**
  * Stays below the ports that the system gives to outgoing connections.
- * Like deploy/localcluster, it holds the UDP port of each number, which keeps other clusters off the TCP port.
+ * Like client/localcluster, it holds the UDP port of each number, which keeps other clusters off the TCP port.
  */
 export async function freeAddress(): Promise<string> {
   const port = randomInt(20_000, 32_000);

@@ -8,7 +8,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // Held is a crowd of workers who are busy: loops that hold leases, and send nothing but the

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 // measureWithProfiles runs measure, and saves a CPU profile of the measured period from each node and from

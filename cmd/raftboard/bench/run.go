@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // Options of Run.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // usage is CPU time spent so far.

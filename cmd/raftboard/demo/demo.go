@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/localcluster"
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/deploy/localcluster"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/transport"
 )
 

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 	"raftboard/transport"
 )
 

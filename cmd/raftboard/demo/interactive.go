@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 // In the interactive form somebody else breaks things, and there is work as long as they like.

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
-	"raftboard/deploy/localcluster"
-	"raftboard/internal/system/concurrent"
+	"raftboard/client/localcluster"
+	"raftboard/internal/concurrent"
 )
 
 // The tour is slow enough to follow in the dashboard.

@@ -14,7 +14,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // The times of the demo's leases.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
+	"raftboard/internal/errcode"
 )
 
 // The statuses. There is no common standard, so these are stable and listed.

@@ -1,8 +1,8 @@
 package exitcode
 
 import (
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 )
 
 // Word names an answer as people and scripts read it: "ok", "conflict", "stale_lease".

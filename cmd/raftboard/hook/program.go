@@ -17,7 +17,7 @@ import (
 	"syscall"
 
 	"raftboard/cmd/raftboard/internal/program"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/transport"
 )
 

@@ -1,6 +1,6 @@
 package render
 
-import "raftboard/internal/format/jsonform"
+import "raftboard/client/jsonform"
 
 // Package jsonform does the work. These types are not aliases of its types, because they are
 // released, and apidiff counts a type that moves to another package as a break.

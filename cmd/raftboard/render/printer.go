@@ -7,7 +7,7 @@ import (
 	"strings"
 	"text/template"
 
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
 )
 
 // Form is a way to print.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 )
 
 // Duration shows milliseconds in at most two units: "8m12s", "0m04s", "6d3h", "48ms".

@@ -1,4 +1,4 @@
-// Reads what a person pastes: a token, or a login or join string in the format of internal/login/invite.
+// Reads what a person pastes: a token, or a login or join string in the format of transport/invite.
 import { mistake } from "./actions/fields.js";
 
 const VERSION = 1;

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // hold makes dir if it is not there, and this process its only holder until release; a dead

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/netns"

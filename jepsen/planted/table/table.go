@@ -175,7 +175,7 @@ func later() []Mutant {
 				"met by chance in none of 6 runs of stale-reads"},
 		{Name: "M28", What: "the author comes from the request", Where: "transport/internal/auth/actor.go", Workloads: list("author"), Nemeses: list("partition"),
 			Fires: list("I1"), Driver: Netns, Tokens: true},
-		{Name: "M29", What: "foreign text is not fenced, or may hold fence marks", Where: "internal/model/fence/escape.go", Workloads: list("author"), Nemeses: list("partition"),
+		{Name: "M29", What: "foreign text is not fenced, or may hold fence marks", Where: "internal/fence/escape.go", Workloads: list("author"), Nemeses: list("partition"),
 			Fires: list("V1", "V2"), Driver: Sim},
 		{Name: "M30", What: "a view is cut without saying so", Where: "fsm/view/view.go", Workloads: list("author"), Nemeses: list("partition"),
 			Fires: list("V4"), Driver: Sim},

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/needs"
 	wirepb "raftboard/transport/pb"

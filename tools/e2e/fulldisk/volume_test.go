@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 const volumeBytes = 384 << 20

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 const patience = 8 * time.Minute // for one test

@@ -27,9 +27,9 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"raftboard/client"
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 const (

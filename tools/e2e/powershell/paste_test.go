@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 const stopAtFailure = "$PSNativeCommandUseErrorActionPreference = $true\n"

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/certs"
 )

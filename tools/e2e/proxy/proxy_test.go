@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"testing"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 func TestEveryInterfaceWorksBehindNginx(t *testing.T) {

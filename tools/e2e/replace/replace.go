@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,8 +7,8 @@ import (
 	"os/exec"
 	"time"
 
-	"raftboard/deploy/localcluster"
-	"raftboard/internal/system/concurrent"
+	"raftboard/client/localcluster"
+	"raftboard/internal/concurrent"
 )
 
 const principal = "peerbench"

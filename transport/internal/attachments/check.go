@@ -11,7 +11,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/blob"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"

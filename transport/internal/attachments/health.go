@@ -13,7 +13,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/blob"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"path"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/blob"
 )
 

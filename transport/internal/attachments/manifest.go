@@ -15,7 +15,7 @@ import (
 
 	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/blob"
 )
 

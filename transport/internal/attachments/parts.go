@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 	"raftboard/transport/internal/blob"
 )
 

@@ -11,7 +11,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // The leader has three background tasks. A sweep tells the state machine which files and uploads are no longer used, so that it

@@ -17,11 +17,11 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/network/transfer"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/blob"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 const (

@@ -17,9 +17,9 @@ import (
 	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/compressed"
-	"raftboard/internal/format/filearchive"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
+	"raftboard/transport/compressed"
+	"raftboard/transport/filearchive"
 )
 
 const listSuffix = ".list"

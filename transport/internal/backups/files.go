@@ -16,8 +16,8 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/compressed"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
+	"raftboard/transport/compressed"
 )
 
 const (

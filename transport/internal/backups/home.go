@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"os"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // A copy of a data directory has the node's name and its cluster's id. If it is started with the same --backup-dir, it would remove

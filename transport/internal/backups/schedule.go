@@ -15,8 +15,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"raftboard/internal/format/filearchive"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
+	"raftboard/transport/filearchive"
 	wirepb "raftboard/transport/pb"
 )
 

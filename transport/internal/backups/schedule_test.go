@@ -20,8 +20,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftboard/fsm"
-	"raftboard/internal/format/filearchive"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
+	"raftboard/transport/filearchive"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -3,7 +3,7 @@ package backups
 import (
 	"os"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // workingCopies is the room that backups need besides the kept files: one file is being written, and checkRoom asks for about as

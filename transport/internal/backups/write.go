@@ -9,10 +9,10 @@ import (
 	"os"
 	"time"
 
-	"raftboard/internal/format/compressed"
-	"raftboard/internal/format/filearchive"
-	"raftboard/internal/format/units"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
+	"raftboard/internal/units"
+	"raftboard/transport/compressed"
+	"raftboard/transport/filearchive"
 )
 
 // syncEveryBytes is how much is written between two syncs. If the kernel gathered a whole backup, the next write to the Raft log

@@ -23,7 +23,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 var errGarbled = errors.New("it has received other bytes than the node sent")

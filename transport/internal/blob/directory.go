@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"raftboard/internal/format/units"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
+	"raftboard/internal/units"
 )
 
 // largeBytes is the size from which a new object is dropped from the page cache, where it would displace the node's log.

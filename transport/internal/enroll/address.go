@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // ChooseAddress returns the IP address that a node advertises when it was told none. last is the address of its previous start,

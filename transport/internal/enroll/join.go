@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/invite"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/refusal"
+	"raftboard/transport/invite"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/node"
 	"raftboard/transport/certs"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/peer"
 	wirepb "raftboard/transport/pb"

@@ -7,10 +7,10 @@ import (
 	"google.golang.org/grpc"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
 	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // transferStall is how long a caller may keep one message of a transfer waiting.

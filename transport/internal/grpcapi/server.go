@@ -11,12 +11,12 @@ import (
 	"google.golang.org/grpc/tap"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/internal/watch"
 	"raftboard/transport/internal/wire"
+	"raftboard/transport/transfer"
 )
 
 const (

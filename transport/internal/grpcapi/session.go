@@ -20,7 +20,6 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
 	"raftboard/internal/testing/planted"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"
@@ -29,6 +28,7 @@ import (
 	"raftboard/transport/internal/service"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // A session is one multiplexed stream: it runs any number of calls at once, and answers each when it is done. Only its main loop

@@ -9,7 +9,6 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/query"
@@ -17,6 +16,7 @@ import (
 	"raftboard/transport/internal/service"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // This file is a session's fast path. It runs ordinary commands and reads of one key as asyncCalls, without a goroutine each.

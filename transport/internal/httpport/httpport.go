@@ -19,7 +19,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"

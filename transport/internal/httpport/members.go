@@ -2,7 +2,7 @@ package httpport
 
 import (
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 )
 
 // ClusterID implements inprocess.Node.

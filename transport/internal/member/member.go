@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"

@@ -8,7 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/network/inprocess"
+	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 

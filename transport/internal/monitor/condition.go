@@ -1,8 +1,8 @@
 package monitor
 
 import (
-	"raftboard/internal/errors/notready"
 	"raftboard/node"
+	"raftboard/node/notready"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/transport/metrics"
 )
 

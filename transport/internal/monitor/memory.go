@@ -3,10 +3,10 @@ package monitor
 import (
 	"fmt"
 
+	"raftboard/client/jsonform"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 	wirepb "raftboard/transport/pb"
 )
 

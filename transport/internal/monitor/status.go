@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/node"
 	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/backups"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )

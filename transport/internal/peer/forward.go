@@ -12,12 +12,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/network/transfer"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 const (

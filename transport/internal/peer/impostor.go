@@ -8,7 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"

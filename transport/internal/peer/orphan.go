@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )

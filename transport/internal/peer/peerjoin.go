@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"

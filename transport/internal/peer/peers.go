@@ -12,11 +12,11 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"raftboard/internal/network/transfer"
 	"raftboard/node"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/internal/wire"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"raftboard/internal/network/transfer"
+	"raftboard/transport/transfer"
 )
 
 // slowForward is how long a forwarded command may take before it counts as a transfer.

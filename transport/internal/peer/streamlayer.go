@@ -15,7 +15,7 @@ import (
 	"golang.org/x/time/rate"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	wirepb "raftboard/transport/pb"
 )
 

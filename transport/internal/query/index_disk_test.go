@@ -18,8 +18,8 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/valuefile"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile"
+	"raftboard/node/valuefile/memfile"
 	"raftboard/transport/internal/rank"
 )
 

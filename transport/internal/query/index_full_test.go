@@ -15,8 +15,8 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/system/valuefile"
+	"raftboard/internal/platform"
+	"raftboard/node/valuefile"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -22,7 +22,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile/memfile"
 	"raftboard/transport/internal/rank"
 	wirepb "raftboard/transport/pb"
 )

@@ -8,7 +8,7 @@ import (
 	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 	wirepb "raftboard/transport/pb"
 )
 

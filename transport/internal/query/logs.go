@@ -10,7 +10,7 @@ import (
 	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )

@@ -14,7 +14,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"

@@ -11,7 +11,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/jsonmatch"
+	"raftboard/transport/internal/jsonmatch"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )

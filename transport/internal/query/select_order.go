@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"raftboard/fsm/state"
-	"raftboard/internal/format/jsonmatch"
+	"raftboard/transport/internal/jsonmatch"
 )
 
 // An excerpt is a stand-in of fixed size for a sort key of any length. It holds where the key first differs from a common

@@ -17,8 +17,8 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/jsonmatch"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile/memfile"
+	"raftboard/transport/internal/jsonmatch"
 	wirepb "raftboard/transport/pb"
 )
 

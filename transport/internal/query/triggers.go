@@ -11,7 +11,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/schedule"
+	"raftboard/node/schedule"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile/memfile"
 )
 
 func TestQueriesReadOnlyTheValuesThatTheyShow(t *testing.T) {

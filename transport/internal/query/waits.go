@@ -14,7 +14,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/question"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )

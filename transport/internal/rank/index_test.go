@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile/memfile"
 )
 
 // The documents fill several segments, one family of words fills many pages, and a search cannot keep all its postings.

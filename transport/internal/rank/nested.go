@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 const (

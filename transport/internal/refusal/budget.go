@@ -10,9 +10,9 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/format/units"
+	"raftboard/internal/hint"
+	"raftboard/internal/nextstep"
+	"raftboard/internal/units"
 )
 
 // A refusal points to the largest board only if that board takes at least 1/notableShare of the budget.

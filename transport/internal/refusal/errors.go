@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
+	"raftboard/internal/errcode"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )

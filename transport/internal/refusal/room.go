@@ -3,7 +3,7 @@ package refusal
 import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // ForRoom tells whether a command was refused for lack of room: by its board's size limit, or by the memory or disk budget.

@@ -8,8 +8,8 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/filearchive"
 	"raftboard/node"
+	"raftboard/transport/filearchive"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 )

@@ -11,7 +11,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/filearchive"
+	"raftboard/transport/filearchive"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"

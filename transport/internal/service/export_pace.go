@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"raftboard/fsm/state"
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 	"raftboard/node"
 )
 

@@ -1,8 +1,8 @@
 package service
 
 import (
-	"raftboard/internal/network/transfer"
 	"raftboard/node"
+	"raftboard/transport/transfer"
 )
 
 // Replicating tells whether a leader's commands are late because a slow link to its majority is still carrying them. Their

@@ -16,10 +16,9 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/network/inprocess"
-	"raftboard/internal/network/transfer"
 	"raftboard/internal/testing/planted"
 	"raftboard/node"
+	"raftboard/transport/inprocess"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
@@ -27,6 +26,7 @@ import (
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 // leaderLink carries a command to the leader. It returns the command's result, and the leader as the answering node knows it.

@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/internal/network/transfer"
 	"raftboard/transport/internal/limits"
+	"raftboard/transport/transfer"
 )
 
 // A timedSender sends the messages of one stream, one at a time, and notices a reader that has stopped reading.

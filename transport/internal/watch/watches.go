@@ -13,7 +13,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"

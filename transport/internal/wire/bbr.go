@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // withBBR lets a TCP connection switch to the congestion control BBR when packet loss slows what this node sends. The choice

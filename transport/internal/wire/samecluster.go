@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"raftboard/internal/network/samecluster"
+	"raftboard/transport/samecluster"
 )
 
 // clusterCredentials give each TLS handshake the id of this node's cluster, so that the handshake can refuse a client that wants

@@ -23,10 +23,10 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
-	"raftboard/internal/network/transfer"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/limits"
 	wirepb "raftboard/transport/pb"
+	"raftboard/transport/transfer"
 )
 
 const (

@@ -22,7 +22,7 @@ from ._records import Attachment
 MAX_FILES = 1000
 MAX_NAME_BYTES = 512
 NEEDS_DIR = "needs"
-COMPLETION = ".raftboard-completion"  # As in internal/worker/attachfile.
+COMPLETION = ".raftboard-completion"  # As in client/worker/attachfile.
 _NOT_IN_NAMES = re.compile(r"[\x00-\x1f\x7f-\x9f\\\ud800-\udfff]")
 
 _LITTER = re.compile(r"\.DS_Store|\._.*|\.localized|Thumbs\.db|desktop\.ini", re.IGNORECASE | re.DOTALL)

@@ -1,7 +1,7 @@
 """Keeps the output of a job on this machine if the job succeeded but its result or files could not be stored.
 
 A later attempt can then store that output instead of running the job again. The Go worker uses the same folder, in
-internal/worker/kept.
+client/worker/kept.
 """
 
 import hashlib

@@ -46,7 +46,7 @@ class KeyFinder:
 
 
 def may_overlap(first: str, second: str) -> bool:
-    """Whether a key may match both patterns, as in internal/worker/workerlimit. It is exact if one is a key."""
+    """Whether a key may match both patterns, as in client/worker/workerlimit. It is exact if one is a key."""
     for ours, theirs in zip(first.split("/"), second.split("/"), strict=False):
         if "**" in (ours, theirs):
             return True

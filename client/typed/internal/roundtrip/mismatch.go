@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/format/jsonscan"
+	"raftboard/internal/jsonscan"
 )
 
 // Mismatch describes a JSON object with a field that the Go struct lacks, while a field of that struct stays unset.

@@ -3,8 +3,8 @@ package access
 import (
 	"github.com/spf13/cobra"
 
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/login/profile"
 )
 
 type app struct {

@@ -14,16 +14,16 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/login/invite"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/hint"
 	"raftboard/transport"
+	"raftboard/transport/invite"
 )
 
 type inviteFlags struct {

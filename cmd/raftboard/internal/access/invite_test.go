@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/login/profile"
+	"raftboard/client/profile"
 	"raftboard/transport/certs"
 )
 

@@ -14,13 +14,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/login/invite"
-	"raftboard/internal/login/profile"
+	"raftboard/transport/invite"
 )
 
 func (a *app) loginCommand() *cobra.Command {

@@ -4,7 +4,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
-	"raftboard/internal/login/invite"
+	"raftboard/transport/invite"
 )
 
 const loginVariable = "RAFTBOARD_LOGIN"

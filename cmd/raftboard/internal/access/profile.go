@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/profile"
+	"raftboard/internal/hint"
 )
 
 func (a *app) profileCommand() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/gateway/lease"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // This file decides whom the bridge acts as. The bridge is "raftboard mcp", which an agent's host starts as its MCP server.

@@ -16,7 +16,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/gateway/mcp"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/login/invite"
+	"raftboard/transport/invite"
 )
 
 // mcpOptions are the flags that "mcp" and "mcp config" share. "mcp" runs the bridge: a local MCP server that

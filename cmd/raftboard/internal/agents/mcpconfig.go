@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/client/profile"
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/mcpconfig"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/worker/workpath"
+	"raftboard/internal/hint"
 )
 
 // A host is the program that runs an agent, such as Claude Code. It either starts the bridge ("raftboard mcp") as its MCP server,

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/profile"
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/gitrepo"
 	"raftboard/cmd/raftboard/internal/mcpconfig"
 	"raftboard/cmd/raftboard/internal/userfile"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/worker/workpath"
+	"raftboard/internal/hint"
 )
 
 func (a *app) mergeMCPConfig(ctx context.Context, host mcpconfig.Host, server mcpconfig.Server, o mcpConfigOptions, fileGiven bool) (err error) {

@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/model/modeltext"
 )
 
 // useTool runs a model's tool call for "raftboard tool". It adds the agent's news, such as unread messages, to

@@ -22,7 +22,7 @@ import (
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 const batchesAtOnce = 8

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/worker/workpath"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/workpath"
 )
 
 // folderSource chooses the name under which append --from records a folder. Each file becomes an entry with

@@ -13,15 +13,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
+	"raftboard/client/itemname"
+	"raftboard/client/jsonform"
+	"raftboard/client/keyset"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/keys/itemname"
-	"raftboard/internal/keys/keyset"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

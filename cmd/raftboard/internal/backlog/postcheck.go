@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -3,12 +3,12 @@ package backlog
 import (
 	"context"
 
+	"raftboard/client/worker/posts"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/worker/posts"
 )
 
 // postMode says how one item is posted.

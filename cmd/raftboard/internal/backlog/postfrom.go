@@ -17,6 +17,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
+	"raftboard/client/itemname"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -25,9 +27,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/keys/itemname"
+	"raftboard/internal/hint"
 )
 
 func (a *app) postFromUsage() string { return a.console.Hint("{post-from $template}", "claims/{id}") }

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/itemname"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/keys/itemname"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/itemname"
+	"raftboard/client/worker/posts"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/keys/itemname"
-	"raftboard/internal/worker/posts"
 )
 
 // unnamedRow is part of the provisional keys, QUEUE/unnamed-row-N, that rows get while post --to --from reads

@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/worker/resultwait"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/worker/resultwait"
 	wirepb "raftboard/transport/pb"
 )
 

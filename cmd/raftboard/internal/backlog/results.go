@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/jsonform"
+	"raftboard/client/triggertext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/spool"
@@ -19,9 +22,6 @@ import (
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/reasons"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -10,12 +10,12 @@ import (
 	"strconv"
 	"strings"
 
+	"raftboard/client/attempttext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
 	wirepb "raftboard/transport/pb"
 )
 

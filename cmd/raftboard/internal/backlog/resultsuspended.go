@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,15 +7,15 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/triggertext"
+	"raftboard/client/worker/diskname"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/reasons"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/triggertext"
-	"raftboard/internal/worker/diskname"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // Error is a fault in the file.

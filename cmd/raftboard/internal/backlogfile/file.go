@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client/keyset"
 	"raftboard/cmd/raftboard/internal/spool"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/keyset"
 )
 
 // File has one item for each row that is to be posted, in the file's order. It keeps many items on disk, so it must be closed.

@@ -13,10 +13,10 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/internal/gitrepo"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/workpath"
 )
 
 // partBytes is the largest value that one part of a long text file becomes. It does not follow a board's

@@ -10,7 +10,7 @@ import (
 	"encoding/json/jsontext"
 
 	"raftboard/cmd/raftboard/internal/spool"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // Format is the syntax of a file.

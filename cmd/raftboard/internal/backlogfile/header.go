@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // This file refuses a table whose header may be another line than layout.go has found. A wrong header would lose rows.

@@ -13,7 +13,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/fsm/board"
-	"raftboard/internal/format/jsonscan"
+	"raftboard/internal/jsonscan"
 )
 
 // jsonText reads the rows of JSON. Numbers and strings keep their spelling; only the white space between tokens is dropped.

@@ -11,7 +11,7 @@ import (
 	"encoding/json/jsontext"
 
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/format/jsonscan"
+	"raftboard/internal/jsonscan"
 )
 
 // jsonValue is valid JSON without white space around it.

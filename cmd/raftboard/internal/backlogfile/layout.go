@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/spool"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // This file finds the delimiter and the header of a table in a sample of its first records. Records above the header are called titles.

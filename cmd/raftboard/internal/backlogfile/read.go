@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 
+	"raftboard/client/keyset"
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/keys/keyset"
 )
 
 // Options say how to read a file. Only Key is required.

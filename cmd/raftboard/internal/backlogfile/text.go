@@ -13,7 +13,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"raftboard/cmd/raftboard/internal/userfile"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/spool"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 
 	"raftboard/cmd/raftboard/internal/spool"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // errLongElement is a constant: an element of a part is longer than a row may be.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/xuri/excelize/v2"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // The library excelize streams only the text of a sheet's cells. To tell of hidden columns, formulas, fonts, merges or links, it first

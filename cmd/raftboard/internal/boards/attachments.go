@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -16,8 +16,8 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/compressed"
+	"raftboard/internal/hint"
+	"raftboard/transport/compressed"
 )
 
 func (a *app) boardSnapshotCommand() *cobra.Command {

@@ -11,14 +11,14 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/gateway/toolset"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 )
 
 type app struct {

@@ -12,7 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
-	"raftboard/internal/format/compressed"
+	"raftboard/transport/compressed"
 )
 
 // compression decides whether a command compresses the file that it saves.

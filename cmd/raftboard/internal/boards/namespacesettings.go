@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/hint"
 )
 
 // namespaceSetting is a number of a namespace that `board settings` changes without a schema file.

@@ -6,13 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/jsonform"
+	"raftboard/client/modeltext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/view"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/model/modeltext"
 )
 
 func (a *app) agentPromptCommand() *cobra.Command {

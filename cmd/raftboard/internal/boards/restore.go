@@ -16,8 +16,8 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/filearchive"
+	"raftboard/internal/hint"
+	"raftboard/transport/filearchive"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -21,7 +21,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/filearchive"
+	"raftboard/transport/filearchive"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"raftboard/client"
-	"raftboard/internal/format/triggertext"
+	"raftboard/client/triggertext"
 )
 
 // notePausedSchedules tells the user that a fork or a restore has left the board's schedules paused. It

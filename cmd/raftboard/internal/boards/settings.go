@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/units"
+	"raftboard/internal/hint"
+	"raftboard/internal/units"
 )
 
 func allLimits() []jsonform.Limit { return append(jsonform.Limits(), jsonform.OptionalLimits()...) }

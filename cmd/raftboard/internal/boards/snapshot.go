@@ -14,7 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 func (a *app) snapshotCommand() *cobra.Command {

@@ -3,9 +3,9 @@ package boards
 import (
 	"context"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 )
 
 const settingsTries = 10

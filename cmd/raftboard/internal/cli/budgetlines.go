@@ -3,9 +3,9 @@ package cli
 import (
 	"fmt"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"syscall"
 
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/fsm/state"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // This file starts the child processes of commands such as work, run and lock, and gives them the environment with

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/login/profile"
+	"raftboard/client/profile"
 )
 
 // addresses are the gRPC endpoints or the HTTP URLs that child processes get. They begin as what the user has

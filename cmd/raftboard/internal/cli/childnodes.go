@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/nodesfile"
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/nodesfile"
-	"raftboard/internal/login/profile"
+	"raftboard/internal/hint"
 )
 
 // urlsLast is how long a list of URLs is used before the nodes are asked again, because one of them may have gone down.

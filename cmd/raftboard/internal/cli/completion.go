@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/network/egress"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
+	"raftboard/transport/egress"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/internal/winshell"
@@ -20,9 +21,8 @@ import (
 	"raftboard/fsm/board"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/login/invite"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
+	"raftboard/transport/invite"
 )
 
 // Console is a command's input and output: answers go to Out, and warnings and hints to Stderr.

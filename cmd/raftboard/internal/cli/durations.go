@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 )
 
 // roundUpDurations turns a duration flag below one millisecond into one millisecond, keeping its sign.

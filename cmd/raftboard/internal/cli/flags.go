@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/profile"
+	"raftboard/internal/hint"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"

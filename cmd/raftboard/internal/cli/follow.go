@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/nodesfile"
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/login/nodesfile"
-	"raftboard/internal/login/profile"
 )
 
 // followCluster sets the client's callbacks for a cluster whose nodes change. The client gets further addresses from the profile, or

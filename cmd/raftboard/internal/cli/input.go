@@ -12,7 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // ValueFlags say where a value comes from when it is no argument.

@@ -14,7 +14,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/userfile"
-	"raftboard/internal/login/invite"
+	"raftboard/transport/invite"
 )
 
 // ReadInvitation returns the unchecked text of a join or login string. It comes from the arguments, which are the pieces of

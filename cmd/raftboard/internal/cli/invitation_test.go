@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/login/invite"
+	"raftboard/transport/invite"
 )
 
 func TestAPasteIsReadToItsEndAndNoFurther(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"crypto/x509"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/transport"
 )
 

@@ -3,8 +3,8 @@ package cli
 import (
 	"os"
 
-	"raftboard/internal/login/profile"
-	"raftboard/internal/worker/secrets"
+	"raftboard/client/profile"
+	"raftboard/client/worker/secrets"
 )
 
 // Mask hides the secrets of this process. It reads the token's file each time, because that may be replaced while a worker runs.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // These timeouts bound the read that noteNested makes. It waits briefly for the leader, and then takes a stale answer from any node. If

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/profile"
+	"raftboard/internal/hint"
 )
 
 // login says what a command took from a profile.

@@ -3,8 +3,8 @@ package cli
 import (
 	"strings"
 
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/login/profile"
 )
 
 // A command reads its token and its CA from files that may belong to a profile, which is a saved login. A later login

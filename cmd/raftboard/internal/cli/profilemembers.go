@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"raftboard/client"
-	"raftboard/internal/login/profile"
+	"raftboard/client/profile"
 )
 
 // followMembers keeps the nodes' addresses in the profile current. It runs in the background, and its failures do not

@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/triggertext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/budgettext"
-	"raftboard/internal/format/triggertext"
+	"raftboard/internal/budgettext"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,14 +9,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/partway"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/errors/partway"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/login/invite"
+	"raftboard/internal/hint"
+	"raftboard/internal/nextstep"
+	"raftboard/transport/invite"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 )
 
 // ScopeFlags say what a new credential may do, and for how long.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/profile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 )

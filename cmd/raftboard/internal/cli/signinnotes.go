@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/profile"
+	"raftboard/internal/hint"
 	"raftboard/transport/certs"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/login/invite"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
+	"raftboard/transport/invite"
 )
 
 // constant: the beginning of a join or login string, and a word that may be a later piece of one.

@@ -8,7 +8,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // WaiterTTL is the TTL of a loop that waits for a key or a path, and so how long a killed process keeps its place among

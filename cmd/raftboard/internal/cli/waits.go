@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"raftboard/client"
-	"raftboard/internal/keys/keyset"
+	"raftboard/client/keyset"
 	wirepb "raftboard/transport/pb"
 )
 

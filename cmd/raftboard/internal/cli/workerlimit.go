@@ -3,8 +3,8 @@ package cli
 import (
 	"cmp"
 
+	"raftboard/client/worker/workerlimit"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/workerlimit"
 )
 
 // ReleaseParksVariable names a variable that "raftboard work" sets for its jobs. It is "false" if only failures count against the

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -14,12 +14,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/worker/diskname"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/worker/diskname"
+	"raftboard/internal/hint"
 	"raftboard/transport/certs"
 )
 

@@ -10,13 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/release"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/release"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

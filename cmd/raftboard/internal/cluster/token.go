@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
 )
 
 // tokenCommand manages the credentials that a cluster with authentication accepts.

@@ -10,13 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/keyset"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/backlog"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/keyset"
 )
 
 type app struct {

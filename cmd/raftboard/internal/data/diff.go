@@ -9,7 +9,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // MaxDiffLines bounds the lines on each side of a comparison, whose cost is the product of the two numbers of lines.

@@ -10,13 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
@@ -17,8 +19,6 @@ import (
 	"raftboard/fsm/attachname"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/program"
@@ -16,8 +17,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // mutateTries is one try and three retries, as in the libraries.

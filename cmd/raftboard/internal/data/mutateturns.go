@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 )
 
 // The mutate commands of one user on one machine take turns on a key. A process has its turn while a lock file

@@ -8,12 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"raftboard/client"
-	"raftboard/internal/format/jsonform"
+	"raftboard/client/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

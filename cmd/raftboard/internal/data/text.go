@@ -9,7 +9,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // compact returns a JSON document on one line, with its numbers and escapes as they were written.

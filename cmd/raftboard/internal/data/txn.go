@@ -8,13 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/attempttext"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/jsonform"
 )
 
 func (a *app) txnCommand() *cobra.Command {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/program"
@@ -21,7 +22,6 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/jsonform"
 )
 
 // errEnough ends a stream that has shown what was asked for.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"raftboard/internal/worker/workpath"
+	"raftboard/client/worker/workpath"
 )
 
 // locate returns the directory and the name of a file, after following links. found is false if the file is missing, or

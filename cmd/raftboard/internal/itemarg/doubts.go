@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/hint"
+	"raftboard/internal/lazyregexp"
 )
 
 // This file finds commands that may run, but probably do not get the item's input, such as one with {} but without -I.

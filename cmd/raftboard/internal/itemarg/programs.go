@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // This file knows the command lines of common wrappers, such as sudo and env, and of interpreters. With that it finds

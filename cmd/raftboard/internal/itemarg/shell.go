@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // This file finds out whether the script of "sh -c" reads its arguments.

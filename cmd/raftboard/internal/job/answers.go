@@ -11,13 +11,13 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"raftboard/client/worker/failkind"
+	"raftboard/client/worker/redraw"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/units"
-	"raftboard/internal/worker/failkind"
-	"raftboard/internal/worker/redraw"
+	"raftboard/internal/units"
 )
 
 // Answer is what the command of a batch has printed for one item.

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"raftboard/client"
+	"raftboard/client/worker/attachfile"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/attachfile"
 )
 
 // completion is a file in $RAFTBOARD_OUT, with which a job asks its worker to complete the item for it. The Python

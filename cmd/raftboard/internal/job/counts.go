@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"raftboard/client/worker/joblog"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/joblog"
 )
 
 // The processes of a command write their counts, such as tokens or dollars, to a file beside its directories of inputs and outputs. The

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
-	"raftboard/internal/worker/joblog"
+	"raftboard/client/worker/joblog"
 )
 
 const readCountsEvery = 5 * time.Second

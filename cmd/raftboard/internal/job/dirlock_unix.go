@@ -6,7 +6,7 @@ import (
 	"errors"
 	"os"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // lockNewDir keeps SweepDirs away from a directory for as long as the file is open.

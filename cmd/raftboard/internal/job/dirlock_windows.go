@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // lockNewDir keeps SweepDirs away from a directory for as long as the file is open.

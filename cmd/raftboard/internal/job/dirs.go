@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/hint"
+	"raftboard/internal/platform"
 )
 
 // NoDir stands for a directory that a command does not have. Every use of it fails, whereas an empty variable would

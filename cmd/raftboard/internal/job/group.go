@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/internal/program"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // killAfter is how long the processes of a command may take to end after SIGTERM.

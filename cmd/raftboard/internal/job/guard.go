@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/internal/program"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // GuardArg is the only argument of a guard process. A program that gets it must call RunGuard.

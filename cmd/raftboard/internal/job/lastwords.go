@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/worker/redraw"
 	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
-	"raftboard/internal/worker/redraw"
 )
 
 // This file turns the end of a command's output into the reason of its failure: one short line without secrets.

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/attachfile"
+	"raftboard/client/worker/attachfile"
+	"raftboard/internal/platform"
 )
 
 // HasOutputs tells whether a command has left anything in its directory of outputs. If the command has removed the directory,

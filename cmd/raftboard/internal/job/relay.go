@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/term"
 
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/hint"
+	"raftboard/internal/platform"
 )
 
 // relayFlushTime is how long a Relay waits for the output of background processes after its command has ended. It is short, because

@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // The reasons why an output makes no result.

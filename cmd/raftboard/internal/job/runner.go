@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
+	"raftboard/client/worker/attachfile"
 	"raftboard/cmd/raftboard/internal/program"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/attachfile"
+	"raftboard/internal/platform"
 )
 
 // ErrNotStarted marks a command that did not run at all, which is not the item's fault.

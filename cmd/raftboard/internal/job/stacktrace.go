@@ -3,7 +3,7 @@ package job
 import (
 	"strings"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 var (

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/steps"
+	"raftboard/client/worker/steps"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 )
 
 // StepDir is the directory through which the steps of a command, which are separate processes, talk to each other and

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/steps"
+	"raftboard/internal/platform"
 )
 
 // Steps are stored by name, so a job must notice when it uses a name twice, even from different processes. Each name

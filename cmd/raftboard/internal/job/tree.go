@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // markVariable is an environment variable with a random value for each command, which is that command's mark. All

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // sleeper prints its id once it is where the words before it have put it.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 )
 
 // endedFile is the file through which a wait (the command "step --wait-for" or "--sleep") ends its whole job. Exiting with an error

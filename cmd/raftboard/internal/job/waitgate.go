@@ -13,11 +13,11 @@ import (
 	"sync"
 	"time"
 
+	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/posts"
-	"raftboard/internal/worker/steps"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 )
 
 // A wait (step --wait-for or --sleep) may end its job, which must not cut off a step or a post in another of the job's

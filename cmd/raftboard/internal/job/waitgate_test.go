@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/steps"
 )
 
 func TestAStepBeginsAfterAWaitOnlyIfTheJobGoesOn(t *testing.T) {

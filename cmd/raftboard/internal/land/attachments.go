@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/worker/kept"
 	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/kept"
 )
 
 // This file carries an item's attachments, which its command leaves in RAFTBOARD_OUT, from one attempt to the next.

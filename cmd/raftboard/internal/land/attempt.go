@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/worker/failkind"
+	"raftboard/client/worker/kept"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/testing/planted"
-	"raftboard/internal/worker/failkind"
-	"raftboard/internal/worker/kept"
 	wirepb "raftboard/transport/pb"
 )
 

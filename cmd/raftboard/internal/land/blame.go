@@ -13,7 +13,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/fsm/landnote"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // This file decides whether a failed check, push or commit is the item's fault. As a rule, it repeats the operation

@@ -16,8 +16,8 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 )
 
 // Options say where and how a worker lands its items.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
 	"raftboard/fsm/landnote"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/model/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 

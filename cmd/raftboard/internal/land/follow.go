@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // The board decides which commit the branch has to contain, and calls it the tip. This file makes the remote follow: it

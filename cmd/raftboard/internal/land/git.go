@@ -13,8 +13,8 @@ import (
 
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/program"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/lazyregexp"
 )
 
 // git says where and how to run the git program.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/worker/kept"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/fsm/landnote"
-	"raftboard/internal/worker/kept"
 )
 
 // This file deals with a commit hook that rejects every commit. That is no fault of the item, so its command does not run

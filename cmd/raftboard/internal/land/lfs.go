@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // uploadLargeFiles uploads a commit's Git LFS files, as the pre-push hook of LFS would. If husky or the user has installed another

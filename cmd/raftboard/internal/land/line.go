@@ -12,7 +12,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/fsm/landnote"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/testing/planted"
 )
 

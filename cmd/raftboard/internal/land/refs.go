@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode"
 
+	"raftboard/client/worker/diskname"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/lazyregexp"
-	"raftboard/internal/worker/diskname"
+	"raftboard/internal/lazyregexp"
 )
 
 // These are the kinds of refs that landing keeps on the remote, below a prefix for each branch. Making one takes the right to push, so a

@@ -10,7 +10,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/mcpconfig"
 	"raftboard/fsm/landnote"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // This file separates the command's changes, which land, from what --setup or a post-checkout hook has written into the

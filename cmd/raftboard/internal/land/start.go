@@ -10,7 +10,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 	wirepb "raftboard/transport/pb"
 )
 

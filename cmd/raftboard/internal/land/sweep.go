@@ -13,7 +13,7 @@ import (
 
 	"raftboard/fsm/landnote"
 	"raftboard/fsm/state"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

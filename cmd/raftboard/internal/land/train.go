@@ -10,7 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/testing/planted"
 	wirepb "raftboard/transport/pb"
 )

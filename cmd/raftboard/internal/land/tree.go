@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/mcpconfig"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // tree is a linked Git work tree, as "git worktree add" makes one. Its exported fields are written to a record in .git,

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/internal/model/modeltext"
+	"raftboard/client/modeltext"
 )
 
 // Only what has passed the repository's hooks leaves the clone, because anything else may hold a secret. That goes for saved work,

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // A lock without a command outlives its process. Its turn is therefore kept for its nearest ancestor that still runs, usually a shell,

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 )
 
 // Variable names the file of the innermost turn that a process runs in.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 const (

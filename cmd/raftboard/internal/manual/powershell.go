@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // Help is written for a POSIX shell. On Windows, this file rewrites its texts and examples for PowerShell.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 const (

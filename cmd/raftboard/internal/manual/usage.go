@@ -14,7 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/gateway/meant"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // UsageHint returns the hint for a wrong command line. It suggests the command that the user meant, or shows how to call cmd.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/internal/network/egress"
+	"raftboard/transport/egress"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/jsonform"
 )
 
 // These fields in the output of `phase export` describe a board's state, and not a definition. Parse skips them.

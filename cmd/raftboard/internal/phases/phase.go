@@ -13,13 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/hint"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 

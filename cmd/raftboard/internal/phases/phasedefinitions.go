@@ -10,13 +10,13 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/phasefile"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/jsonform"
 )
 
 const phaseFormHint = "raftboard phase define --help shows the form"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // longestBatchLine leaves some of cmd's 8,191 characters for the line in the batch file that passes the arguments on.

@@ -3,7 +3,7 @@ package program
 import (
 	"sync"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // reaper removes the ended orphans that this process inherits as the first process of a container. They would

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // Each pattern is a constant: cmdOperator matches a word that is surely meant for cmd, such as && or 2>nul. mayRedirect matches a word

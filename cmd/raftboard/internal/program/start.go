@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"syscall"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 const onWindows = runtime.GOOS == "windows"

@@ -1,10 +1,10 @@
 package server
 
 import (
+	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
+	"raftboard/internal/hint"
 )
 
 // sayDeclared tells the user that a node under `dev --any-key` has declared a namespace, because a write needed one. It prints the

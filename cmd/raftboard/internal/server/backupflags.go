@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/format/compressed"
 	"raftboard/transport"
+	"raftboard/transport/compressed"
 )
 
 const (

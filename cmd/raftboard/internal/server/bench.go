@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/bench"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/login/profile"
 )
 
 func (a *app) benchCommand() *cobra.Command {

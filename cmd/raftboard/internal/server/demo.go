@@ -159,7 +159,7 @@ func demoView(r *demo.Report, interactive bool) render.View {
 
 func round(x float64) float64 { return float64(int64(x*10+0.5)) / 10 }
 
-// demoNodeCommand is the variant of the command serve that deploy/localcluster starts. It ends when its standard input closes, so
+// demoNodeCommand is the variant of the command serve that client/localcluster starts. It ends when its standard input closes, so
 // that no node outlives its parent.
 func (a *app) demoNodeCommand() *cobra.Command {
 	c := a.nodeCommand()

@@ -10,13 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client/profile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/profile"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/hint"
+	"raftboard/internal/platform"
 	"raftboard/transport"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/system/lazyregexp"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/hint"
+	"raftboard/internal/lazyregexp"
+	"raftboard/internal/platform"
 	"raftboard/node"
 )
 

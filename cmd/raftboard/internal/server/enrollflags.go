@@ -14,10 +14,10 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/invite"
+	"raftboard/internal/hint"
 	"raftboard/transport"
 	"raftboard/transport/certs"
+	"raftboard/transport/invite"
 )
 
 // Enrollment is how a node gets its place in a cluster, and a certificate, without files from its operator.

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/format/units"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
+	"raftboard/internal/units"
 	"raftboard/transport"
 )
 

@@ -15,7 +15,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/node"
 	"raftboard/transport"
 )

@@ -22,7 +22,7 @@ import (
 	"raftboard/cmd/raftboard/hook"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/gateway"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/node"
 	"raftboard/node/tracefile"
 	"raftboard/transport"

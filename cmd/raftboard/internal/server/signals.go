@@ -14,7 +14,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/transport"
 )
 

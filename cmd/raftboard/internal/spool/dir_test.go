@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 	"raftboard/internal/testing/needs"
 )
 

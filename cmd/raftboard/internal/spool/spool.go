@@ -5,8 +5,8 @@ import (
 	"os"
 	"slices"
 
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/hint"
+	"raftboard/internal/platform"
 )
 
 const pageBytes = 64 << 10

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/keyset"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/keyset"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -10,13 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/budgettext"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/units"
+	"raftboard/internal/budgettext"
+	"raftboard/internal/units"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/board"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
 	wirepb "raftboard/transport/pb"
 )
 

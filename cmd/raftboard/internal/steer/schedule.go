@@ -10,14 +10,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/client/jsonform"
+	"raftboard/client/triggertext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/duetime"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/triggertext"
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 	wirepb "raftboard/transport/pb"
 )
 

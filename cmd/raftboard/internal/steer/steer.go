@@ -5,7 +5,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 type app struct {

@@ -9,13 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/triggertext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/triggertext"
-	"raftboard/internal/format/units"
+	"raftboard/internal/units"
 	wirepb "raftboard/transport/pb"
 )
 

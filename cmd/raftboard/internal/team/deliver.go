@@ -9,7 +9,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // slowReader bounds the wait for the reader of a pipe, who may be waiting for this process to exit first.

@@ -15,8 +15,8 @@ import (
 	"raftboard/cmd/raftboard/internal/lockturn"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 	wirepb "raftboard/transport/pb"
 )
 

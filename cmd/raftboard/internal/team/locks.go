@@ -12,12 +12,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
 )
 

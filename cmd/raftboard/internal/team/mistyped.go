@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/worker/workpath"
+	"raftboard/internal/hint"
 )
 
 // refuseAmbiguous refuses a path that would probably lock something else than was meant, and so keep nobody out. A locked path need

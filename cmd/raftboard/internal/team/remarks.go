@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/readmarks"
+	"raftboard/client/recipient"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/messages/readmarks"
-	"raftboard/internal/messages/recipient"
 	wirepb "raftboard/transport/pb"
 )
 

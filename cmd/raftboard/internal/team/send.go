@@ -11,12 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/readmarks"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/messages/readmarks"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

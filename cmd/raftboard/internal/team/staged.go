@@ -9,13 +9,13 @@ import (
 	"strconv"
 
 	"raftboard/client"
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/gitrepo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/worker/workpath"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -13,11 +13,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
+	"raftboard/client/worker/diskname"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/diskname"
+	"raftboard/internal/platform"
 )
 
 // DownloadFlag declares --download. It refuses an empty value, so that a script's unset variable does not silently skip

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"raftboard/client/worker/attachfile"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/worker/attachfile"
 )
 
 // Hidden says what becomes of the hidden files below a directory.

@@ -16,11 +16,11 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/text/unicode/norm"
 
+	"raftboard/client/worker/attachfile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/attachname"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/attachfile"
 )
 
 // File is a file of this machine, with the name that it gets on the board.

@@ -12,13 +12,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
+	"raftboard/client/worker/attachfile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/worker/attachfile"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/errcode"
 )
 
 // Uploader sends files a few at a time, in the order in which they were added, and each of them once.

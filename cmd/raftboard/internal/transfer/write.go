@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/worker/attachfile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/worker/attachfile"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/spool"
-	"raftboard/internal/format/compressed"
+	"raftboard/transport/compressed"
 )
 
 // pipedMemory is how much of a piped backup stays in memory before it moves to a temporary file.

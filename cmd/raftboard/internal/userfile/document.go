@@ -15,7 +15,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/jsonscan"
+	"raftboard/internal/jsonscan"
 )
 
 // Explain returns a better refusal than a parser's for a JSON document that is empty or has a common

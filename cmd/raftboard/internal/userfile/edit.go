@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // Edit replaces the text of a user's file in one step, or creates the file and its directory. It follows a symbolic

@@ -11,7 +11,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 // Mistake names the common slip that makes text stop being JSON at an offset, with its line and its

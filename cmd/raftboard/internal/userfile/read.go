@@ -17,7 +17,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 func writing(text string) func(io.Writer) error {

@@ -10,7 +10,7 @@ import (
 	"os"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 const nameHint = "give another file name"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // A shell is the file name of the program that has started this one.

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // A word is one argument of a command line.

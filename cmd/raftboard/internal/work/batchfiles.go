@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/worker/kept"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/errors/errcode"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/worker/kept"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/errcode"
 )
 
 // This file moves the attachments of a batch: it downloads each item's inputs before the command, and uploads its

@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/worker/posts"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/worker/posts"
+	"raftboard/internal/hint"
 )
 
 // childEnv is the environment of a command that works under a lease. The item's prerequisites go into a file, because 1,024

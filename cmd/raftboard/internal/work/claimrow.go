@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"raftboard/client/attempttext"
+	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
@@ -12,8 +14,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -12,7 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/itemarg"
 	"raftboard/cmd/raftboard/internal/program"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 const replaceFlag = "replace"

@@ -17,7 +17,7 @@ import (
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/errcode"
+	"raftboard/internal/errcode"
 )
 
 // complete completes an item, and attaches files to its result. If a job completes its own item,

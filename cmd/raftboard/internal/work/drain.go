@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // limitDrain implements --drain-timeout. The drain is the time in which a worker claims nothing more, but lets its running

@@ -10,7 +10,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/platform"
 )
 
 // makeDirs returns new directories for a command. It reuses none, because a process of an earlier command may still have them open.

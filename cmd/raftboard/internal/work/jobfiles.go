@@ -16,13 +16,13 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/modeltext"
+	"raftboard/client/worker/attachfile"
+	"raftboard/client/worker/kept"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/model/modeltext"
-	"raftboard/internal/worker/attachfile"
-	"raftboard/internal/worker/kept"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

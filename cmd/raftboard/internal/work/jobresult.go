@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
+	"raftboard/client/worker/attachfile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/fsm/attachname"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/worker/attachfile"
+	"raftboard/internal/hint"
 )
 
 // outputFlags say what the standard output of a job becomes.

@@ -14,7 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/errors/hint"
+	"raftboard/internal/hint"
 )
 
 func (a *app) progressCommand() *cobra.Command {

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/worker/joblog"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/joblog"
 )
 
 // A job reports counts, such as tokens or dollars, as totals (--count) or as amounts to add (--add). This file parses

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
+	"raftboard/client/worker/failkind"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/internal/worker/failkind"
 )
 
 // checkRetryFor refuses a --retry-for that is out of range, or that another flag contradicts.

@@ -13,15 +13,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/worker/failkind"
+	"raftboard/client/worker/kept"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/nextstep"
-	"raftboard/internal/worker/failkind"
-	"raftboard/internal/worker/kept"
+	"raftboard/internal/nextstep"
 )
 
 type runFlags struct {

@@ -3,11 +3,11 @@ package work
 import (
 	"fmt"
 
+	"raftboard/client/worker/steps"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/worker/steps"
 )
 
 // ledgerOf returns the record of the step names that an attempt has used. The steps of a job share it in a directory beside

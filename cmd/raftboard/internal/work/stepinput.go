@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
 )
 
 // "raftboard step" runs a command once, and later attempts skip it. A step may stand in a shell pipeline, so a skipped step

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/worker/kept"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/internal/worker/kept"
 )
 
 // commandOfStep is a step's command line without the directories of the attempt, which differ each time.

@@ -10,7 +10,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 )
 
 // storePendingSteps stores the finished steps of a job that was stopped because no node renewed its lease. The lease has run

@@ -16,6 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/worker/kept"
+	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
@@ -24,11 +28,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/system/lazyregexp"
-	"raftboard/internal/worker/kept"
-	"raftboard/internal/worker/posts"
-	"raftboard/internal/worker/steps"
+	"raftboard/internal/lazyregexp"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/keyset"
+	"raftboard/client/worker/diskname"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/work/internal/repeats"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/keyset"
-	"raftboard/internal/worker/diskname"
 )
 
 // listCauses returns a line for each item that keeps a queue from finishing. On a terminal, where d.folder is set, items

@@ -14,14 +14,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/worker/steps"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/worker/steps"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -15,6 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
@@ -24,12 +27,9 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/units"
-	"raftboard/internal/system/concurrent"
-	"raftboard/internal/system/platform"
-	"raftboard/internal/worker/posts"
-	"raftboard/internal/worker/steps"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
+	"raftboard/internal/units"
 )
 
 // stepWait is one run of step --wait-for or --sleep.

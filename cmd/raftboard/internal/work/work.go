@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
+	"raftboard/client/attempttext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
@@ -19,8 +20,7 @@ import (
 	"raftboard/fsm/leaseinfo"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/attempttext"
-	"raftboard/internal/system/concurrent"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 

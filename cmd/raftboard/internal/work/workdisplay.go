@@ -17,6 +17,10 @@ import (
 	"golang.org/x/time/rate"
 
 	"raftboard/client"
+	"raftboard/client/jsonform"
+	"raftboard/client/worker/diskname"
+	"raftboard/client/worker/failkind"
+	"raftboard/client/worker/kept"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
@@ -24,11 +28,7 @@ import (
 	"raftboard/cmd/raftboard/internal/work/internal/repeats"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/budgettext"
-	"raftboard/internal/format/jsonform"
-	"raftboard/internal/worker/diskname"
-	"raftboard/internal/worker/failkind"
-	"raftboard/internal/worker/kept"
+	"raftboard/internal/budgettext"
 )
 
 // logEvery is how often progress, or the same kind of warning, gets a line in a log.

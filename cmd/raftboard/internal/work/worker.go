@@ -12,14 +12,14 @@ import (
 	"golang.org/x/time/rate"
 
 	"raftboard/client"
+	"raftboard/client/worker/workerlimit"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/land"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/network/transfer"
-	"raftboard/internal/worker/workerlimit"
+	"raftboard/transport/transfer"
 )
 
 const (

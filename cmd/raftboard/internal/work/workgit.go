@@ -14,8 +14,8 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/land"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/hint"
+	"raftboard/internal/lazyregexp"
 )
 
 // maxParallelChecks bounds the load on the board, because each parallel check polls it several times a second.

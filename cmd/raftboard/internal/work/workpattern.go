@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/keyset"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/errors/hint"
-	"raftboard/internal/keys/keyset"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/format/attempttext"
+	"raftboard/client/attempttext"
 	wirepb "raftboard/transport/pb"
 )
 

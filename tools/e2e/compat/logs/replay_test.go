@@ -14,7 +14,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/testing/memfile"
+	"raftboard/node/valuefile/memfile"
 )
 
 // recording is a log, and what the released state machine made of it.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/deploy/localcluster"
-	"raftboard/internal/system/platform"
+	"raftboard/client/localcluster"
+	"raftboard/internal/platform"
 )
 
 // patience bounds a script, which may compile a Go program. Only a failing test uses it up.

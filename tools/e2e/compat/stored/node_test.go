@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/deploy/localcluster"
+	"raftboard/client/localcluster"
 )
 
 // patience bounds every wait. Only a failing test uses it up.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/internal/system/lazyregexp"
+	"raftboard/internal/lazyregexp"
 )
 
 // This file decides whether two failures are the same. Their texts may differ where each mentions its own item, as
