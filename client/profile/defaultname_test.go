@@ -9,7 +9,7 @@ import (
 )
 
 func TestEveryAccountGetsTheLegalNameOfTheSharedTable(t *testing.T) {
-	text, err := os.ReadFile("../../../client/testdata/default_names.json")
+	text, err := os.ReadFile("../testdata/default_names.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func TestTypeScriptTypesMatchTheDocument(t *testing.T) {
 	if err := json.Unmarshal(answer.Body.Bytes(), &document); err != nil {
 		t.Fatal(err)
 	}
-	want, file := document.typeScript(), "../../../"+typeScriptFile
+	want, file := document.typeScript(), "../../"+typeScriptFile
 	if *update {
 		if err := os.WriteFile(file, []byte(want), 0o600); err != nil {
 			t.Fatal(err)

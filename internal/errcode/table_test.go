@@ -18,7 +18,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the tables of docs/errors.md")
 
-const root = "../../../"
+const root = "../../"
 
 func read(t *testing.T, path string) string {
 	t.Helper()

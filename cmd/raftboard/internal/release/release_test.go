@@ -50,7 +50,7 @@ func TestThePythonPackageTheChartAndTheManualHaveTheSameNumber(t *testing.T) {
 		"docs/upgrade.md":                  "| " + Next + " ",
 		"CHANGELOG.md":                     "\n## " + Next,
 	} {
-		if text, err := os.ReadFile("../../../" + path); err != nil || !strings.Contains(string(text), want) {
+		if text, err := os.ReadFile("../../../../" + path); err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q: %v", path, want, err)
 		}
 	}
