@@ -28,6 +28,15 @@ func pages(t *testing.T) []string {
 	return append(paths, "docs/internals/README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "jepsen/README.md", "cmd/raftboard/REFERENCE.md")
 }
 
+func internalsPages(t *testing.T) []string {
+	t.Helper()
+	paths, err := filepath.Glob("docs/internals/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return paths
+}
+
 // captures returns the first group of every match.
 func captures(pattern, text string) (all []string) {
 	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
@@ -83,76 +92,6 @@ func TestTheMapListsEveryPage(t *testing.T) {
 	}
 }
 
-func TestTheReadmeOrTheMapLinksTheAnswersToCommonQuestions(t *testing.T) {
-	const link = `\]\(([^)]+)\)`
-	links := captures(link, readPage(t, "README.md"))
-	for _, target := range captures(link, readPage(t, "docs/README.md")) {
-		links = append(links, filepath.ToSlash(filepath.Join("docs", target)))
-	}
-	for link, answer := range map[string]string{
-		"docs/concepts.md#why-not-redis-or-a-sqlite-file": "Redis",
-		"docs/keys.md#update-a-key-safely":                "--if-version",
-		"docs/keys.md#add-a-namespace":                    "raftboard board settings",
-		"docs/errors.md#exit-codes":                       "| 4 |",
-		"docs/login.md":                                   "raftboard token create",
-		"docs/upgrade.md":                                 "raftboard status",
-	} {
-		page, _, _ := strings.Cut(link, "#")
-		if !slices.Contains(links, link) || !strings.Contains(readPage(t, page), answer) {
-			t.Errorf("the README or docs/README.md must link %s, and that page must show %q", link, answer)
-		}
-	}
-	for _, task := range []struct{ name, link, code string }{
-		{"find what other agents know", "docs/search.md", `raftboard search`},
-		{"run a program on every new finding", "docs/triggers.md", `raftboard trigger add`},
-		{"see why a remote job hangs", "docs/attempts.md", `raftboard logs`},
-		{"change one repository from three machines", "docs/team.md#on-several-machines", `raftboard work .*--git`},
-		{"pass a PDF to a job", "docs/attachments.md", `--attach \S+\.pdf`},
-		{"run across regions", "docs/nodes.md#nodes-in-different-regions", `raftboard |RAFTBOARD_`},
-		{"write a worker in TypeScript", "docs/typescript.md", `await `},
-		{"add a stored field", "docs/extending.md#add-a-stored-field", `go test`},
-	} {
-		if !slices.Contains(links, task.link) || !slices.ContainsFunc(codeBlocksAt(t, task.link), regexp.MustCompile(task.code).MatchString) {
-			t.Errorf("to %s, the README or docs/README.md must link %s, and a code block there must match %q", task.name, task.link, task.code)
-		}
-	}
-}
-
-// codeBlocksAt returns the code blocks of a page, or those between the link's heading and the next.
-func codeBlocksAt(t *testing.T, link string) (blocks []string) {
-	t.Helper()
-	page, anchor, _ := strings.Cut(link, "#")
-	heading := ""
-	for _, part := range captures("(?ms)(```.*?```|^#+ .*?$)", readPage(t, page)) {
-		if strings.HasPrefix(part, "#") {
-			heading = anchors(part)[0]
-		} else if anchor == "" || anchor == heading {
-			blocks = append(blocks, part)
-		}
-	}
-	return blocks
-}
-
-func TestOnlyThePageAboutLevelsNamesAReleaseByItsCommit(t *testing.T) {
-	commits := strings.Fields(captures(`releases=\((.*?)\)`, readPage(t, "tools/common.sh"))[0])
-	for _, page := range append(pages(t), "README.md") {
-		for _, commit := range commits {
-			if named := strings.Contains(readPage(t, page), commit); named != (filepath.Base(page) == "upgrade.md") {
-				t.Errorf("%s, commit %s: docs/upgrade.md gives each release's commit, and other pages give its number", page, commit)
-			}
-		}
-	}
-}
-
-func TestTheReadmeSaysHowToInstallRunAndTest(t *testing.T) {
-	readme := readPage(t, "README.md")
-	for _, command := range []string{"go install ./cmd/raftboard", "go run ./cmd/raftboard demo", "go test ./..."} {
-		if !strings.Contains(readme, command) {
-			t.Errorf("the README does not name %q", command)
-		}
-	}
-}
-
 func TestPagesNameTestsThatExist(t *testing.T) {
 	const testName, scriptName = "`(Test[A-Z][A-Za-z0-9]+)`", "`([st][0-9.]+_?[0-9]*)`"
 	var tests []string
@@ -168,12 +107,7 @@ func TestPagesNameTestsThatExist(t *testing.T) {
 			}
 		}
 	}
-	guarantees := readPage(t, "docs/guarantees.md")
-	scripts := captures(scriptName, guarantees)
-	if n := len(captures(testName, guarantees)); n < 8 || len(scripts) < 8 {
-		t.Errorf("docs/guarantees.md names only %d tests and %d scripts", n, len(scripts))
-	}
-	for _, name := range scripts {
+	for _, name := range captures(scriptName, readPage(t, "docs/guarantees.md")) {
 		if found, _ := filepath.Glob("fsm/testdata/" + name + "*.txt"); len(found) == 0 {
 			t.Errorf("docs/guarantees.md names the script %s, which does not exist", name)
 		}

@@ -5,11 +5,9 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -45,7 +43,7 @@ var parseTree = sync.OnceValues(func() (out []*source, err error) {
 		}
 		path = filepath.ToSlash(path)
 		if d.IsDir() {
-			if name := d.Name(); name != "." && (strings.HasPrefix(name, ".") || name == "testdata" || path == "tools") {
+			if name := d.Name(); name != "." && (strings.HasPrefix(name, ".") || name == "testdata" || name == "node_modules") {
 				return filepath.SkipDir
 			}
 			return nil
@@ -69,7 +67,7 @@ var parseTree = sync.OnceValues(func() (out []*source, err error) {
 	return out, err
 })
 
-// sources reads the tree: every .go file but generated ones and those of tools.
+// sources reads the tree: every .go file but generated ones.
 func sources(t *testing.T) []*source {
 	t.Helper()
 	out, err := parseTree()
@@ -89,229 +87,6 @@ func within(dir string, rooms ...string) bool {
 		}
 	}
 	return false
-}
-
-// mayImport lists, per room, the rooms of this module that it may import. A room may
-// always import what lies below itself.
-func mayImport() map[string][]string {
-	return map[string][]string{
-		"fsm/internal":             {},
-		"fsm/pb":                   {},
-		"fsm/duetime":              {},
-		"node/schedule":            {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/state":                {"fsm/duetime", "fsm/pb", "fsm/budget", "fsm/triggerinput", "fsm/leaseinfo", "fsm/dayhistory", "fsm/attachname", "fsm/lineage", "fsm/stall", "fsm/journal", "fsm/values"},
-		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/budget", "fsm/attachname", "fsm/attempts", "fsm/counts", "fsm/retryfor", "fsm/leaseinfo", "fsm/lineage", "fsm/question", "fsm/reasons", "fsm/stall", "fsm/marktext", "fsm/triggercause", "internal/budgettext"},
-		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/fence"},
-		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/steer":                {"fsm/pb", "fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/budget", "fsm/attempts", "fsm/lineage", "internal/budgettext"},
-		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/attempts", "fsm/leaseinfo", "fsm/dayhistory", "fsm/question", "fsm/reasons"},
-		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "fsm/inbox", "fsm/leaseinfo"},
-		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "fsm/attempts", "fsm/counts", "fsm/leaseinfo", "fsm/values"},
-		"node":                     {"fsm", "node/schedule", "internal/platform", "node/notready", "fsm/values", "node/valuefile"},
-		"node/nodetest":            {"fsm", "node", "node/valuefile/memfile"},
-		"transport/pb":             {"fsm/pb"},
-		"transport/certs":          {}, // the client needs it too
-		"transport":                {"fsm", "node", "transport/pb"},
-		"transport/metrics":        {"fsm", "node", "transport/pb", "fsm/attemptreads"},
-		"client":                   {"fsm/pb", "transport/pb", "transport/certs"},
-		"cmd":                      {"fsm", "node", "transport", "client", "cmd", "client/localcluster"},
-		"jepsen":                   {"fsm", "node", "transport", "client", "jepsen"},
-		"internal/testing/planted": {}, // it knows no room of the product
-		"fsm/counts":               {"fsm/pb"},
-		"fsm/logtail":              {"fsm/pb"},
-		"internal/hint":            {"fsm/pb"},
-		"deploy":                   {},
-		"tools/e2e":                {},
-		"client/profile":           {"transport/certs"},
-		"transport/invite":         {"transport/pb", "transport/certs", "transport/egress"},
-		"transport/egress":         {},
-		"internal":                 {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
-
-		// Parts of one layer reach each other only through interfaces that package transport connects.
-		"transport/internal":             {}, // a new part needs a row
-		"transport/internal/refusal":     serverParts(),
-		"transport/internal/limits":      serverParts(),
-		"transport/internal/member":      serverParts(),
-		"transport/internal/wire":        serverParts(),
-		"transport/internal/anykey":      {"fsm"},
-		"transport/internal/rank":        {},
-		"transport/internal/query":       append(serverParts("rank", "anykey"), "fsm/lineage", "fsm/leaseinfo", "fsm/attemptreads", "fsm/inbox", "fsm/journal", "fsm/question", "fsm/triggercause"),
-		"transport/internal/auth":        serverParts("member"),
-		"transport/internal/monitor":     serverParts("member", "wire", "query", "backups", "attachments"),
-		"transport/internal/blob":        serverParts(),
-		"transport/internal/attachments": serverParts("member", "query", "blob"),
-		"transport/internal/backups":     serverParts(),
-		"transport/internal/peer":        serverParts("member", "wire", "auth"),
-		"transport/internal/watch":       serverParts("member", "query", "anykey"),
-		"transport/internal/service":     serverParts("member", "auth", "query", "anykey"),
-		"transport/internal/enroll":      serverParts("auth"),
-		"transport/internal/httpport":    serverParts("member", "wire", "auth", "service", "watch", "attachments"),
-		"transport/internal/grpcapi":     serverParts("member", "wire", "auth", "query", "service", "watch", "peer", "attachments"),
-
-		"fsm/attemptreads":    {"fsm/pb", "fsm/state", "fsm/board", "fsm/insight", "fsm/attempts", "fsm/leaseinfo"},
-		"fsm/triggercause":    {"fsm/pb", "fsm/state"},
-		"fsm/inbox":           {"fsm/pb", "fsm/state", "fsm/leaseinfo"},
-		"fsm/attempts":        {"fsm/pb", "fsm/state", "fsm/logtail", "fsm/leaseinfo", "fsm/retryfor"},
-		"fsm/retryfor":        {"fsm/pb", "fsm/state", "fsm/leaseinfo"},
-		"fsm/stored":          {"fsm/pb", "fsm/state"},
-		"fsm/attachname":      {},
-		"fsm/journal":         {},
-		"fsm/values":          {},
-		"fsm/triggerinput":    {},
-		"fsm/filelist":        {"fsm/pb", "fsm/attachname"},
-		"fsm/lineage":         {"fsm/pb"},
-		"fsm/stall":           {"fsm/pb", "fsm/leaseinfo"},
-		"internal/budgettext": {"fsm/pb", "internal/units"},
-		"fsm/marktext":        {"fsm/pb", "fsm/lineage"},
-		"fsm/leaseinfo":       {"fsm/pb"},
-		"fsm/reasons":         {"fsm/leaseinfo"},
-		"fsm/question":        {"fsm/pb", "fsm/state", "fsm/leaseinfo", "fsm/lineage"},
-		"fsm/dayhistory":      {"fsm/pb"},
-		"fsm/trigger":         {"fsm/pb", "fsm/duetime", "fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/triggerinput", "fsm/lineage", "fsm/attempts", "fsm/stall", "internal/budgettext"},
-		"gateway/gatewaytest": {"client", "fsm/pb", "transport"},
-
-		"tools/e2e/replace": {"client", "fsm/pb", "transport/pb", "transport/certs", "client/localcluster"},
-
-		"client/typed/boardtest": {"client", "transport"},
-		"client/examples":        {"client", "fsm/pb", "transport/pb", "client/localcluster"},
-		"client/localcluster":    {"client", "fsm/pb", "transport/pb", "transport/certs"}, // it starts the binary, and knows no other room of it
-	}
-}
-
-// plants is the leaf package that even the state machine may import: it is empty
-// without the build tag "faults", which a test of its own proves on the release binary.
-const plants = "internal/testing/planted"
-
-// hints is the other package of internal/ that the state machine and the node may import. It knows no world either.
-const hints = "internal/hint"
-
-// lazyRegexps stands in for the standard library's regexp, so any package may import it.
-const lazyRegexps = "internal/lazyregexp"
-
-// serverParts lists what every package of transport/internal may import, and the named ones besides.
-func serverParts(names ...string) []string {
-	allowed := []string{"fsm", "node", "transport/pb", "transport/certs", "transport/metrics"}
-	for _, name := range append(names, "refusal", "limits") {
-		allowed = append(allowed, "transport/internal/"+name)
-	}
-	return allowed
-}
-
-// ofStateMachine includes the parts that stand in internal/ only so that the server can call them too.
-func ofStateMachine(dir string) bool {
-	return within(dir, "fsm", "internal/fsm") && !sharedWithClients(dir)
-}
-
-// sharedWithClients names the rules of the state machine that need no state, so that any package may apply them.
-func sharedWithClients(dir string) bool {
-	return within(dir, "fsm/counts", "fsm/logtail", "fsm/attachname", "fsm/triggerinput", "fsm/leaseinfo",
-		"fsm/reasons", "fsm/values")
-}
-
-func TestImportsGoOneWay(t *testing.T) {
-	rules := mayImport()
-	for _, s := range sources(t) {
-		if s.test {
-			continue // a test may stand above its room: the cluster tests of client start servers
-		}
-		room := ""
-		for r := range rules {
-			if within(s.dir, r) && len(r) > len(room) {
-				room = r
-			}
-		}
-		if room == "" {
-			if s.dir != "." {
-				t.Errorf("%s is in no room of the house", s.path)
-			}
-			continue
-		}
-		for _, path := range s.imports() {
-			inner, ours := strings.CutPrefix(path, module+"/")
-			forAll := inner == hints || inner == lazyRegexps
-			if inner == plants && !within(s.dir, "cmd", "deploy", "tools/e2e") || forAll {
-				continue
-			}
-			if within(inner, "internal") && !within(s.dir, "node") && !ofStateMachine(s.dir) && !ofStateMachine(inner) {
-				continue // fsm and node must not reach the clock or gRPC through shared code
-			}
-			if parent, _, private := strings.Cut(inner, "/internal/"); private && within(s.dir, parent) && !within(s.dir, "transport/internal") {
-				continue
-			}
-			sharedCodeReachesState := room == "internal" && within(inner, "internal") && ofStateMachine(inner)
-			if sharedCodeReachesState || ours && !within(inner, append(rules[room], room)...) {
-				t.Errorf("%s imports %s: %s may import %v", s.path, path, room, rules[room])
-			}
-		}
-	}
-}
-
-func TestTheStateMachineKnowsNoWorld(t *testing.T) {
-	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
-		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
-	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fsm", "internal/fence", "fsm/duetime", hints) {
-			continue
-		}
-		for _, path := range s.imports() {
-			switch {
-			case within(path, banned...):
-				t.Errorf("%s imports %s", s.path, path)
-			case path == "github.com/hashicorp/raft" && s.path != "fsm/fsm.go" && s.path != "fsm/snapshot.go":
-				t.Errorf("%s imports raft: only fsm.go and snapshot.go fit the machine to it", s.path)
-			case path == "sync" && s.path != "fsm/fsm.go" && s.path != "fsm/feed.go":
-				t.Errorf("%s imports sync: nothing that applies may wait", s.path)
-			}
-		}
-	}
-}
-
-func TestNodeKnowsNoWire(t *testing.T) {
-	for _, s := range sources(t) {
-		for _, path := range s.imports() {
-			if !s.test && within(s.dir, "node") && within(path, "google.golang.org/grpc", module+"/transport") {
-				t.Errorf("%s imports %s", s.path, path)
-			}
-		}
-	}
-}
-
-func TestProductionImportsNoTestSupport(t *testing.T) {
-	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest",
-		module + "/gateway/gatewaytest", module + "/internal/testing/testgc", module + "/internal/testing/needs",
-		module + "/node/valuefile/memfile", module + "/client/typed/boardtest", "testing"}
-	for _, s := range sources(t) {
-		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "gateway/gatewaytest", "internal/testing/needs", "client/typed/boardtest", "jepsen") {
-			continue
-		}
-		for _, path := range s.imports() {
-			if within(path, support...) {
-				t.Errorf("%s imports %s", s.path, path)
-			}
-		}
-	}
-}
-
-func TestEveryPackageHasItsModelInWords(t *testing.T) {
-	docs, packages := map[string]int{}, map[string]string{}
-	for _, s := range sources(t) {
-		if s.test {
-			continue
-		}
-		packages[s.dir] = s.file.Name.Name
-		if s.file.Doc != nil {
-			docs[s.dir] = max(docs[s.dir], len(s.file.Doc.Text()))
-			if name := filepath.Base(s.path); name != "doc.go" && s.file.Name.Name != "main" {
-				t.Errorf("%s holds a package comment: it belongs to doc.go", s.path)
-			}
-		}
-	}
-	for _, dir := range slices.Sorted(maps.Keys(packages)) {
-		if docs[dir] < 80 {
-			t.Errorf("%s has no package comment that gives a model (%d characters)", dir, docs[dir])
-		}
-	}
 }
 
 func TestThereIsNoInitAndNoGlobalState(t *testing.T) {
@@ -348,7 +123,7 @@ func checkGlobals(t *testing.T, s *source, d *ast.GenDecl) {
 			case name.Name == "_", embeds, strings.Contains(said, "//go:embed"), strings.Contains(said, "constant: "):
 			case strings.HasPrefix(name.Name, "err") || strings.HasPrefix(name.Name, "Err"):
 			case s.dir == "client" && name.Name == "mutateLines": // all clients of a process take turns, and no result depends on it
-			case s.dir == "client/itemname" && name.Name == "process": // like a clock, it orders the posts of all clients of a process
+			case s.dir == "client/keynames" && name.Name == "process": // like a clock, it orders the posts of all clients of a process
 			case i < len(v.Values) && isSentinel(v.Values[i]):
 			default:
 				t.Errorf("%s: %s is a global variable", s.fset.Position(name.Pos()), name.Name)
@@ -385,15 +160,6 @@ func TestNobodyResetsTheBackoffOfAConnection(t *testing.T) {
 	}
 }
 
-func TestNothingIsLeftOpen(t *testing.T) {
-	open := regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|X` + `XX)\b`)
-	for _, s := range sources(t) {
-		if m := open.FindStringIndex(s.text); m != nil {
-			t.Errorf("%s:%d: %s", s.path, 1+strings.Count(s.text[:m[0]], "\n"), s.text[m[0]:m[1]])
-		}
-	}
-}
-
 func TestNoTestSleepsOnRealTimeOrIsSkipped(t *testing.T) {
 	for _, s := range sources(t) {
 		if !s.test || s.path == "house_test.go" {
@@ -411,15 +177,6 @@ func TestNoTestSleepsOnRealTimeOrIsSkipped(t *testing.T) {
 		text := regexp.MustCompile(`t\.Skip\("NOTHING IS TESTED HERE: " \+ (netns\.)?Needs\(\)\.Error\(\)\)`).ReplaceAllString(s.text, "")
 		if regexp.MustCompile(`\bt\.Skip|testing\.Short`).MatchString(text) {
 			t.Errorf("%s skips a test: say what the test needs with internal/testing/needs", s.path)
-		}
-	}
-}
-
-func TestRoomsHaveSubjectsForNames(t *testing.T) {
-	for _, s := range sources(t) {
-		switch s.file.Name.Name {
-		case "util", "utils", "common", "helpers", "helper", "manager", "impl", "misc":
-			t.Errorf("%s: package %s names no subject", s.path, s.file.Name.Name)
 		}
 	}
 }

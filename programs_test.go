@@ -10,7 +10,7 @@ func TestOneFunctionStartsAllProgramsOfUsers(t *testing.T) {
 	starts := regexp.MustCompile(`\b(exec\.Command(Context)?\(|exec\.Cmd\{|\w+\.(StartProcess|ForkExec|CreateProcess|StartGroup)\().*`)
 	ownProgram := regexp.MustCompile(`^exec\.Command(Context)?\((ctx, )?("git"|self),`)
 	for _, s := range sources(t) {
-		isOfTheBinary := within(s.dir, "cmd/raftboard", "internal", "transport", "node") && !within(s.dir, "tools/e2e") && !s.test
+		isOfTheBinary := !s.test && !within(s.dir, "jepsen", "tools", "client/examples", "client/localcluster")
 		if !isOfTheBinary || within(s.dir, "cmd/raftboard/internal/program", "internal/platform", "internal/testing") {
 			continue
 		}

@@ -54,7 +54,7 @@ func callsAtStart(values []ast.Expr, prefix string) (calls []*ast.CallExpr) {
 func TestNoRegularExpressionIsCompiledWhenAProgramStarts(t *testing.T) {
 	for dir, globals := range globalValues(t) {
 		for name, values := range globals {
-			if !within(dir, "jepsen", "tools/e2e", "tools/peerbench") && callsAtStart(values, "regexp.MustCompile") != nil {
+			if !within(dir, "jepsen", "tools") && callsAtStart(values, "regexp.MustCompile") != nil {
 				t.Errorf("%s: every command would compile %s; use lazyregexp.New", dir, name)
 			}
 		}

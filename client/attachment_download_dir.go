@@ -15,8 +15,8 @@ import (
 	"syscall"
 
 	"raftboard/client/worker/attachfile"
-	"raftboard/client/worker/diskname"
-	"raftboard/fsm/attachname"
+	"raftboard/client/worker/workpath"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/platform"
 )
@@ -29,9 +29,9 @@ import (
 // file's place is ErrExists. That includes what another call has put there with other content, and a file or folder whose name differs
 // but is the same to the disk, as Makefile and makefile are on a Mac. On Windows, a name that Windows forbids is ErrBadPath.
 func (b *Board) DownloadAll(ctx context.Context, ref string, files []*boardpb.Attachment, dir, below string, opts TransferOptions) error {
-	// A caller can choose a file's path through ctx (diskname.WithPlace). The file's own name then need not suit the disk.
-	if diskname.Place(ctx) == "" {
-		if err := checkNames(diskname.In(dir), below, files); err != nil {
+	// A caller can choose a file's path through ctx (workpath.WithPlace). The file's own name then need not suit the disk.
+	if workpath.Place(ctx) == "" {
+		if err := checkNames(workpath.NamesIn(dir), below, files); err != nil {
 			return err
 		}
 	}
@@ -42,7 +42,7 @@ func (b *Board) DownloadAll(ctx context.Context, ref string, files []*boardpb.At
 
 // pathBelow is the path of a file within the directory of a download.
 func pathBelow(below string, file *boardpb.Attachment) (string, error) {
-	if err := attachname.Check(file.GetName()); err != nil {
+	if err := filelist.CheckName(file.GetName()); err != nil {
 		return "", refuseName(err)
 	}
 	name := file.Name
@@ -58,13 +58,13 @@ func pathBelow(below string, file *boardpb.Attachment) (string, error) {
 const underAnotherName = "download this file alone, under another name"
 
 // checkNames refuses files that the disk cannot hold side by side, before any of them is fetched.
-func checkNames(names *diskname.Set, below string, files []*boardpb.Attachment) error {
+func checkNames(names *workpath.NameSet, below string, files []*boardpb.Attachment) error {
 	for _, file := range files {
 		name, err := pathBelow(below, file)
 		if err == nil {
 			err = names.Add(name)
 		}
-		if unfit, is := errors.AsType[*diskname.Error](err); is {
+		if unfit, is := errors.AsType[*workpath.NameError](err); is {
 			refused := refuseFile(boardpb.Code_CODE_EXISTS, "download them to different directories", "%v", unfit)
 			if unfit.Limit == boardpb.DiskLimit_DISK_LIMIT_NAMES {
 				refused = refuseFile(boardpb.Code_CODE_BAD_PATH, underAnotherName, "%v", unfit)
@@ -87,7 +87,7 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 	if err != nil {
 		return err
 	}
-	name = cmp.Or(diskname.Place(ctx), name)
+	name = cmp.Or(workpath.Place(ctx), name)
 	parent, err := openBelow(dir, path.Dir(name))
 	if err != nil {
 		return err

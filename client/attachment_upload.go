@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
@@ -27,7 +27,7 @@ import (
 // use the store. ErrTooLarge and ErrLimitAttachments come before any byte is sent. If r is a file that changes meanwhile, Upload
 // fails.
 func (b *Board) Upload(ctx context.Context, name string, r io.ReaderAt, size int64, opts TransferOptions) (*boardpb.Attachment, error) {
-	if err := attachname.Check(name); err != nil {
+	if err := filelist.CheckName(name); err != nil {
 		return nil, refuseName(err)
 	}
 	if size < 0 {

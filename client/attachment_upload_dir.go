@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"raftboard/client/worker/attachfile"
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -77,7 +77,7 @@ func listFiles(dir string, hidden Hidden) (found []attachfile.File, files []*boa
 		return &Error{Result: r}
 	})
 	for _, f := range found {
-		if err := attachname.Check(f.Name); err != nil {
+		if err := filelist.CheckName(f.Name); err != nil {
 			return nil, nil, refuseName(err)
 		}
 		files = append(files, &boardpb.Attachment{Name: f.Name, Size: f.Size})

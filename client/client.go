@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"raftboard/client/profile"
-	"raftboard/client/worker/secrets"
+	"raftboard/client/worker/joblog"
 	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/platform"
@@ -140,7 +140,7 @@ type Client struct {
 	naming             sync.Mutex // held while a downloaded file takes its name
 
 	usedToken    atomic.Value // a string: that of the newest session
-	knownSecrets secrets.Known
+	knownSecrets joblog.KnownSecrets
 
 	mu     sync.Mutex
 	closed bool

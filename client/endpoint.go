@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/keepalive"
 
+	"raftboard/transport/egress"
 	wirepb "raftboard/transport/pb"
-	"raftboard/transport/samecluster"
 	"raftboard/transport/transfer"
 )
 
@@ -86,7 +86,7 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 	e := &endpoint{c: c, addr: addr, joining: newTurn()}
 	failed := func(err error, barred bool) {
 		if !e.configured {
-			err = samecluster.Explain(err)
+			err = egress.ExplainHandshake(err)
 		}
 		e.mu.Lock()
 		e.dialed, e.barred = err, barred

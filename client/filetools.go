@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/client/keynames"
 	"raftboard/client/modeltext"
-	"raftboard/client/subkey"
 	"raftboard/client/tooldef"
 	boardpb "raftboard/fsm/pb"
 )
@@ -71,7 +71,7 @@ func viewPage(ctx context.Context, box toolbox, in fileInput) (*boardpb.Result, 
 	r, err := box.w.viewFile(ctx, &boardpb.FileView{Path: in.Path, ViewRange: in.ViewRange, MaxBytes: viewBytes})
 	// The board takes no range for a directory, and a model needs one to continue a long listing.
 	if refused, is := errors.AsType[*Error](err); is && refusesRangeOfDirectory(refused.Result, in.ViewRange) {
-		return box.w.ViewFile(WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey))), in.Path)
+		return box.w.ViewFile(WithIdempotencyKey(ctx, keynames.NextSubkey(stringFrom(ctx, identityKey))), in.Path)
 	}
 	return r, err
 }

@@ -9,7 +9,6 @@ import (
 
 	"raftboard/client/worker/joblog"
 	"raftboard/client/worker/kept"
-	"raftboard/client/worker/posts"
 	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
 )
@@ -50,7 +49,7 @@ type Lease struct {
 
 	steps atomic.Pointer[steps.Memory] // nil until it is needed
 
-	posts posts.Counter
+	posts steps.PostCounter
 
 	stepsInPlay atomic.Int64             // the steps that run now, and those that were skipped
 	budgeted    atomic.Pointer[[]string] // the counts that have a budget, once the board was asked

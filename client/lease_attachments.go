@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"raftboard/client/worker/attachfile"
-	"raftboard/client/worker/diskname"
-	"raftboard/fsm/attachname"
+	"raftboard/client/worker/workpath"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errcode"
 	"raftboard/internal/platform"
@@ -38,7 +38,7 @@ func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) 
 	const patience = 0
 	waitsOutNothing := func(error) bool { return false }
 	return l.moveFiles(ctx, patience, waitsOutNothing, opts, func(ctx context.Context, opts TransferOptions) (withheld error) {
-		names := diskname.In(dir)
+		names := workpath.NamesIn(dir)
 		for after := ""; ; {
 			page, _, err := l.loop.b.Attachments(ctx, &wirepb.AttachmentsQuery{Item: l.Key(), After: after}, ReadOptions{})
 			if err != nil {
@@ -77,7 +77,7 @@ func folderOf(row *wirepb.AttachmentsRow) string {
 	if row.Prerequisite == "" {
 		return ""
 	}
-	return attachname.NeedsDir + "/" + row.Prerequisite
+	return filelist.NeedsDir + "/" + row.Prerequisite
 }
 
 func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, file *boardpb.Attachment, dir string, opts TransferOptions) error {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"raftboard/client/worker/diskname"
+	"raftboard/client/worker/workpath"
 )
 
 // otherDiskDelay is how long an item is postponed if this disk cannot hold the names of its files. It applies only where the board
@@ -16,7 +16,7 @@ const otherDiskDelay = time.Minute
 // A worker on another machine may be able to.
 type otherDiskError struct {
 	refusal error
-	cause   *diskname.Error
+	cause   *workpath.NameError
 }
 
 func (e otherDiskError) Error() string {
@@ -28,7 +28,7 @@ func (e otherDiskError) Unwrap() error { return e.refusal }
 // forOtherDisks wraps err in an otherDiskError if it says that this disk cannot hold the names. It returns any other error as it is,
 // including one about an existing file that is in the way.
 func forOtherDisks(err error) error {
-	if cause, is := errors.AsType[*diskname.Error](err); is && !cause.InTheWay() {
+	if cause, is := errors.AsType[*workpath.NameError](err); is && !cause.InTheWay() {
 		return otherDiskError{err, cause}
 	}
 	return err

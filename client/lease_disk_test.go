@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/client/worker/diskname"
+	"raftboard/client/worker/workpath"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/needs"
 )
@@ -70,7 +70,7 @@ func leaveItemsWithFiles(_ context.Context, leases []*client.Lease) (results []c
 	for _, l := range leases {
 		result := client.ItemResult{Lease: l}
 		if l.HasAttachments() {
-			result.Err = client.ForOtherDisks(&diskname.Error{Limit: boardpb.DiskLimit_DISK_LIMIT_NAMES, Name: "aux.c"})
+			result.Err = client.ForOtherDisks(&workpath.NameError{Limit: boardpb.DiskLimit_DISK_LIMIT_NAMES, Name: "aux.c"})
 		}
 		results = append(results, result)
 	}

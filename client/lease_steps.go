@@ -8,10 +8,9 @@ import (
 	"os"
 	"time"
 
-	"raftboard/client/worker/posts"
 	"raftboard/client/worker/steps"
 	"raftboard/client/worker/workerlimit"
-	"raftboard/fsm/counts"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
@@ -209,7 +208,7 @@ func (s jobStep) compute(ctx context.Context, fn stepFunc) ([]byte, error) {
 		defer s.lease.stepsInPlay.Add(-1)
 		defer s.lease.posts.EnterStep(s.name)()
 	}
-	result, err := fn(posts.InStep(ctx, s.name))
+	result, err := fn(steps.InStep(ctx, s.name))
 	unfit, isUnfit := errors.AsType[*steps.ValueError](err)
 	switch {
 	case isUnfit:
@@ -256,7 +255,7 @@ func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
 	return s.insist(ctx, func() error {
 		totals, answered := s.unsentCounts()
 		defer answered()
-		cmd := &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: counts.Report(s.ref, totals)}
+		cmd := &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: attemptinfo.CountsReport(s.ref, totals)}
 		res, err := s.loop.Do(parting, cmd)
 		if err == nil && !res.Replayed && s.lease != nil {
 			s.lease.noteStoredStep()

@@ -8,9 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"raftboard/client/worker/posts"
 	"raftboard/client/worker/steps"
-	"raftboard/fsm/counts"
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 )
@@ -119,7 +118,7 @@ func (w jobWait) await(ctx context.Context, op *boardpb.WaitFor, whenOver func()
 
 func (w jobWait) enclosingStep(ctx context.Context) string {
 	if w.lease == nil {
-		return posts.StepIn(ctx)
+		return steps.StepIn(ctx)
 	}
 	return w.lease.posts.Step(ctx)
 }
@@ -158,7 +157,7 @@ func (w jobWait) ask(ctx context.Context, op *boardpb.WaitFor) (suspended bool, 
 		}
 		totals, answered := w.unsentCounts()
 		defer answered()
-		cmd := &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: op}, WithReport: counts.Report(w.ref, totals)}
+		cmd := &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: op}, WithReport: attemptinfo.CountsReport(w.ref, totals)}
 		res, err := w.loop.Do(parting, cmd)
 		suspended = res.GetField() == leaseinfo.FieldSuspended
 		return err

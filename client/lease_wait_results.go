@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	"raftboard/client/worker/steps"
 	"raftboard/fsm/marktext"
 	wirepb "raftboard/transport/pb"
@@ -103,7 +103,7 @@ func inGivenOrder(rows []*wirepb.AwaitedRow, given []string) []*wirepb.AwaitedRo
 			continue
 		}
 		for _, row := range rows {
-			if keyset.Match(entry, row.Key) {
+			if keynames.Match(entry, row.Key) {
 				place(row.Key)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"raftboard/client/recipient"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -33,7 +33,7 @@ func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error
 			Message: "to: the message is for nobody", Hint: "name a recipient, or the message that it answers"}}
 	}
 	post := &boardpb.Post{Content: letter.Text, Person: letter.Person, Under: &boardpb.Post_NoParent{NoParent: true}}
-	to := recipient.Parse(letter.To)
+	to := keynames.ParseRecipients(letter.To)
 	post.To, post.ToItems, post.ToAll = to.Names, to.Keys, to.All
 	if letter.ReplyTo > 0 {
 		post.Under = &boardpb.Post_Parent{Parent: letter.ReplyTo}

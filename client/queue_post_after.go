@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 )
 
 // An item can come after a pattern, which means after every item that matches it. PostAll must post those first,
@@ -14,7 +14,7 @@ func isPattern(entry string) bool { return strings.Contains(entry, "*") }
 
 // afterMatches gives, for each pattern in the after lists, the indexes of the keys that it waits for, in ascending
 // order. As on the board, a pattern ignores the items that have the same pattern in their own list.
-func afterMatches(keys *keyset.Set, after func(int) []string) map[string][]int {
+func afterMatches(keys *keynames.Set, after func(int) []string) map[string][]int {
 	// waiting has, for each pattern, the indexes of the items that come after it, in ascending order.
 	waiting := map[string][]int{}
 	for i := range keys.Len() {
@@ -41,7 +41,7 @@ func afterMatches(keys *keyset.Set, after func(int) []string) map[string][]int {
 		matches[pattern] = nil
 		rarest := slices.MinFunc(strings.Split(pattern, "*"), func(a, b string) int { return len(parts[a]) - len(parts[b]) })
 		for _, i := range parts[rarest] {
-			if _, same := slices.BinarySearch(ignored, i); !same && keyset.Match(pattern, keys.Key(i)) {
+			if _, same := slices.BinarySearch(ignored, i); !same && keynames.Match(pattern, keys.Key(i)) {
 				matches[pattern] = append(matches[pattern], i)
 			}
 		}
@@ -50,7 +50,7 @@ func afterMatches(keys *keyset.Set, after func(int) []string) map[string][]int {
 }
 
 // findParts gives each text in parts the indexes of the keys that contain it.
-func findParts(keys *keyset.Set, parts map[string][]int) {
+func findParts(keys *keynames.Set, parts map[string][]int) {
 	var lengths []int
 	for part := range parts {
 		lengths = append(lengths, len(part))

@@ -10,7 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -47,11 +47,11 @@ func refuseItem(index int, code boardpb.Code, hint, format string, args ...any) 
 // backlog is a list of items that was checked and put in the order of posting. It keeps no values.
 type backlog struct {
 	item       func(int) (*boardpb.Item, error) // the caller's items, which stay unchanged
-	keys       keyset.Set                       // numbered like the items
+	keys       keynames.Set                     // numbered like the items
 	waits      []*waitsFor                      // the prerequisites of each item
 	bytes      []uint32                         // how much room each item takes on the board
 	valueBytes []uint32                         // the length of each item's value
-	needed     keyset.Set                       // the keys that items wait for
+	needed     keynames.Set                     // the keys that items wait for
 	dependents []uint32                         // how many items wait for each key of needed
 	order      []int                            // indexes, prerequisites first
 }
@@ -151,7 +151,7 @@ func (l *backlog) countPrerequisites(i int) error {
 type postingGraph struct {
 	*backlog
 	matches  map[string][]int // the items that each after pattern matches
-	patterns keyset.Set       // numbered in the order of their nodes
+	patterns keynames.Set     // numbered in the order of their nodes
 }
 
 func (g *postingGraph) name(node int) string {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -112,7 +112,7 @@ func TestTheClientMatchesPatternsAsTheBoardDoes(t *testing.T) {
 	for _, text := range []string{"**", "*", "a/**", "a/*", "*/**", "a/*/c", "a*/b*/**", "a/*b*", "a/b/**"} {
 		pattern, why := state.ParsePattern(text)
 		for _, key := range []string{"a", "b", "a/b", "ab/b", "a/abc", "a/b/c", "ab/bc/d/e", "b/a"} {
-			if got := keyset.Match(text, key); got != pattern.Match(key) || why != "" {
+			if got := keynames.Match(text, key); got != pattern.Match(key) || why != "" {
 				t.Errorf("%s matches %s: %v %s", text, key, got, why)
 			}
 		}

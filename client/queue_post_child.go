@@ -8,7 +8,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/client/worker/posts"
 	"raftboard/client/worker/steps"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
@@ -53,7 +52,7 @@ func (w writes) enqueueInTurn(ctx context.Context, op *boardpb.Enqueue) (*boardp
 }
 
 // findParent returns the job that posts children, and the loop that holds its lease.
-func (b *Board) findParent(ctx context.Context) (*Loop, *posts.Job, error) {
+func (b *Board) findParent(ctx context.Context) (*Loop, *steps.PostingJob, error) {
 	const elsewhere = "a child must be posted to the board of its parent, and through the same client"
 	job, loop, err := b.findJob(ctx)
 	switch {
@@ -78,7 +77,7 @@ func (c *Client) admitPost(ctx context.Context) (leave func(), _ error) {
 	// There is no gate inside a node, or if ctx describes a job of another process.
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
 		gate = &item.lease.stepLedger().Gate
-	} else if c.node == nil && posts.JobIn(ctx) == nil {
+	} else if c.node == nil && steps.PostingJobIn(ctx) == nil {
 		gate = &c.inheritedGate
 	} else {
 		return func() {}, nil

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/client/itemname"
-	"raftboard/client/worker/posts"
+	"raftboard/client/keynames"
+	"raftboard/client/worker/steps"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/inprocess"
@@ -45,7 +45,7 @@ func (b *Board) PostNamed(ctx context.Context, name, queue string, items []*boar
 			}
 		}()
 	}
-	post := &namedPost{b: b, child: true, enclosingStep: job.Step(ctx), loop: loop, lease: job.Lease, step: posts.StepPrefix + posts.Hash("name", name)}
+	post := &namedPost{b: b, child: true, enclosingStep: job.Step(ctx), loop: loop, lease: job.Lease, step: steps.PostStepPrefix + steps.Hash("name", name)}
 	if res, err = post.postOnce(inprocess.Patient(ctx), queue, items); err != nil {
 		return nil, nil, err
 	}
@@ -55,7 +55,7 @@ func (b *Board) PostNamed(ctx context.Context, name, queue string, items []*boar
 
 func checkNamedPost(name, queue string, items []*boardpb.Item) error {
 	isMiskeyed := func(item *boardpb.Item) bool { return item == nil || (item.Key == "") == (queue == "") }
-	switch _, isQueue := itemname.Queue(queue); {
+	switch _, isQueue := keynames.ParseQueue(queue); {
 	case name == "" || len(name) > boardpb.MaxStepNameBytes:
 		return refusePostTo("name", fmt.Sprintf("the name of a child has 1 to %d bytes, not %d", boardpb.MaxStepNameBytes, len(name)), "name it as you would a step")
 	case len(items) == 0 || len(items) > maxEnqueueItems:
@@ -69,7 +69,7 @@ func checkNamedPost(name, queue string, items []*boardpb.Item) error {
 }
 
 func refuseTakenName(name string, cause error) error {
-	if !errors.Is(cause, posts.ErrNameTaken) {
+	if !errors.Is(cause, steps.ErrNameTaken) {
 		return cause
 	}
 	return refusePostTo(leaseinfo.FieldRepeatedName, fmt.Sprintf("this run has used the name %q for a child already, so this post would get that child", name),
@@ -108,8 +108,8 @@ func queueOfKey(key string) string { return key[:strings.LastIndexByte(key, '/')
 // keysFor returns the items' own keys, or new ones in a queue.
 func keysFor(to string, items []*boardpb.Item) []string {
 	key := func(i int) string { return items[i].Key }
-	if queue, _ := itemname.Queue(to); to != "" {
-		key = itemname.Reserve(len(items)).Keys(queue)
+	if queue, _ := keynames.ParseQueue(to); to != "" {
+		key = keynames.ReserveItemNames(len(items)).Keys(queue)
 	}
 	keys := make([]string, len(items))
 	for i := range keys {

@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/client/itemname"
-	"raftboard/client/worker/posts"
+	"raftboard/client/keynames"
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/inprocess"
 )
@@ -43,7 +43,7 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 		return nil, nil, err
 	}
 	defer leave()
-	post, err := b.beginPost(ctx, queue, len(items), opts, func() string { return posts.Digest(slices.All(items)) })
+	post, err := b.beginPost(ctx, queue, len(items), opts, func() string { return steps.PostDigest(slices.All(items)) })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -114,8 +114,8 @@ func refuseQueue(to string) error {
 type namedPost struct {
 	b     *Board
 	queue string
-	first itemname.Name // of the first item; the others follow from it
-	keys  []string      // instead of those two, if the job has given the post a name
+	first keynames.ItemName // of the first item; the others follow from it
+	keys  []string          // instead of those two, if the job has given the post a name
 
 	child         bool
 	enclosingStep string // the job's step inside which the children are posted, or ""
@@ -127,11 +127,11 @@ type namedPost struct {
 }
 
 func (b *Board) beginPost(ctx context.Context, to string, count int, opts PostToOptions, digest func() string) (*namedPost, error) {
-	queue, ok := itemname.Queue(to)
+	queue, ok := keynames.ParseQueue(to)
 	if !ok {
 		return nil, refuseQueue(to)
 	}
-	post := &namedPost{b: b, queue: queue, first: itemname.Reserve(count), child: opts.Child}
+	post := &namedPost{b: b, queue: queue, first: keynames.ReserveItemNames(count), child: opts.Child}
 	if err := post.joinJob(ctx, digest); err != nil && !post.leaveDoneJob(ctx, err) {
 		return nil, err
 	}
@@ -194,7 +194,7 @@ func (p *namedPost) replay(ctx context.Context, items []*boardpb.Item, reused er
 	if err != nil {
 		return nil, unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, err, "this post was sent before, and its key could not be looked up: %v", err)
 	}
-	named, ok := itemname.Parse(earlier.GetKey())
+	named, ok := keynames.ParseItemName(earlier.GetKey())
 	if !ok {
 		return nil, reused
 	}

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"raftboard/client/itemname"
-	"raftboard/client/worker/posts"
+	"raftboard/client/keynames"
+	"raftboard/client/worker/steps"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/inprocess"
@@ -30,21 +30,21 @@ type postRecord struct {
 type batchKey struct{}
 
 // findJob returns the job that posts, or nil. The loop is nil if another process holds the lease.
-func (b *Board) findJob(ctx context.Context) (*posts.Job, *Loop, error) {
+func (b *Board) findJob(ctx context.Context) (*steps.PostingJob, *Loop, error) {
 	// The next attempt may group the items differently, so no guess would be right.
 	const inBatch = "a job that works on a batch must say which of its items a post belongs to"
 	// Inside a node, look no further than ctx, because the node's environment variables are not those of its callers.
-	if job := posts.JobIn(ctx); job != nil || b.c.node != nil {
+	if job := steps.PostingJobIn(ctx); job != nil || b.c.node != nil {
 		return job, nil, nil
 	}
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
 		counter := &item.lease.posts
-		return &posts.Job{Lease: item.lease.For(), Call: counter.Call, Step: counter.StepOfChildren, TakeName: counter.TakeName}, item.lease.loop, nil
+		return &steps.PostingJob{Lease: item.lease.For(), Call: counter.Call, Step: counter.StepOfChildren, TakeName: counter.TakeName}, item.lease.loop, nil
 	}
 	if ctx.Value(batchKey{}) != nil {
 		return nil, nil, refusePostTo("lease", inBatch, "pass lease.Context() of that item as the context")
 	}
-	job, isBatch := posts.Inherited()
+	job, isBatch := steps.InheritedJob()
 	if isBatch {
 		return nil, nil, refusePostTo("lease", inBatch,
 			`put RAFTBOARD_LEASE="$lease" before the command, with the field lease of that item's line; or give the new item a key`)
@@ -93,12 +93,12 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	if target == home.name {
 		target = ""
 	}
-	what := posts.Hash(target, p.queue, digest())
+	what := steps.Hash(target, p.queue, digest())
 	call, err := job.Call(ctx, what)
 	if err != nil {
 		return err
 	}
-	p.step = posts.StepPrefix + posts.Hash(what, call)
+	p.step = steps.PostStepPrefix + steps.Hash(what, call)
 	return p.loadOrStore(inprocess.Patient(ctx))
 }
 
@@ -146,7 +146,7 @@ func (p *namedPost) load(ctx context.Context) (found bool, _ error) {
 	}
 	var record postRecord
 	err = json.Unmarshal(stored.Steps[0].GetStep().GetValue(), &record)
-	first, ok := itemname.Parse(record.First)
+	first, ok := keynames.ParseItemName(record.First)
 	if p.keys != nil {
 		ok = len(record.Keys) > 0 && !slices.Contains(record.Keys, "")
 	}

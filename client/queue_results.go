@@ -10,7 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
@@ -71,7 +71,7 @@ func (b *Board) countAllDone(ctx context.Context, q *wirepb.ResultsQuery, opts R
 		queue = queue.WithOutdated()
 	}
 	_, statuses := queue.Lacking()
-	lack := cmp.Or(statuses, triggertext.ToCome(queue))
+	lack := cmp.Or(statuses, queuetext.ToCome(queue))
 	if lack == "" {
 		return queue.GoodResults(), nil
 	}

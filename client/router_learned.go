@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"raftboard/client/profile"
-	"raftboard/transport/samecluster"
+	"raftboard/transport/egress"
 )
 
 // Beside the endpoints of its Config, a client uses those that it learns from the cluster or from Config.FindNodes.
@@ -81,7 +81,7 @@ func leavesMachine(addr string, conn net.Conn) bool {
 func (e *endpoint) tlsConfig() (*tls.Config, error) {
 	config, err := e.c.cfg.TLS()
 	if id, _ := e.c.routes.clusterID.Load().(string); err == nil && !e.configured && id != "" {
-		config = samecluster.Demand(config, id)
+		config = egress.DemandCluster(config, id)
 	}
 	return config, err
 }

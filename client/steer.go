@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"raftboard/client/keynames"
 	"raftboard/client/partway"
-	"raftboard/client/subkey"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 )
@@ -180,7 +180,7 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 		key := stringFrom(ctx, identityKey)
 		trial := items
 		trial.DryRun = true
-		trial.Progress = func(Steered) { key = subkey.Next(key) } // each command of the dry run has used up one key
+		trial.Progress = func(Steered) { key = keynames.NextSubkey(key) } // each command of the dry run has used up one key
 		if _, err := b.steer(ctx, trial, command); err != nil {
 			return Steered{}, err
 		}
@@ -267,7 +267,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		// the revision that bounds the next command.
 		from = res.GetKey()
 		upToRev = res.GetVersion()
-		ctx = WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey)))
+		ctx = WithIdempotencyKey(ctx, keynames.NextSubkey(stringFrom(ctx, identityKey)))
 		if from == "" {
 			rest = rest[len(part):]
 			if len(rest) == 0 {

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"sync"
 
+	"raftboard/client/keynames"
 	"raftboard/client/modeltext"
-	"raftboard/client/subkey"
 	"raftboard/client/tooldef"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
@@ -345,7 +345,7 @@ func bbAppend(ctx context.Context, box toolbox, in writeInput) (*Observation, er
 	// The board compares only the content. But "Approved." is another finding under another summary.
 	if r.GetDuplicateOf() != "" && box.repeated(ctx, r).GetSummary() != in.Summary {
 		opts.Unique = false
-		r, err = box.w.append(WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey))), in.Key, jsonString(in.Content), opts)
+		r, err = box.w.append(WithIdempotencyKey(ctx, keynames.NextSubkey(stringFrom(ctx, identityKey))), in.Key, jsonString(in.Content), opts)
 	}
 	if r.GetLate() {
 		said += "; your claim has ended, so stop working on it"

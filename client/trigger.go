@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -47,7 +47,7 @@ func (b *Board) Triggers(ctx context.Context, opts ReadOptions) (*wirepb.Trigger
 // the jobs of the trigger's items will write.
 func (b *Board) TriggerWarning(ctx context.Context, name string) (string, error) {
 	list, _, err := b.Triggers(ctx, ReadOptions{})
-	return triggertext.Warning(list.GetTriggers(), name), err
+	return queuetext.TriggerWarning(list.GetTriggers(), name), err
 }
 
 // Depth is how many triggers in a row led to the item. It is 0 for ordinary work.

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"raftboard/client/subkey"
-	"raftboard/client/worker/failkind"
+	"raftboard/client/keynames"
 	"raftboard/client/worker/steps"
+	"raftboard/client/worker/workerlimit"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -71,10 +71,10 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	key := stringFrom(ctx, identityKey)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
 		// The board remembers a refusal too, so the command that follows needs another idempotency key. The new key comes from
-		// subkey.Branch, because FinishBatch uses the keys of subkey.Next. If the key itself was refused as reused, it stays, so
+		// subkey.Branch, because FinishBatch uses the keys of keynames.NextSubkey. If the key itself was refused as reused, it stays, so
 		// that the next command is refused too: the item must not be failed for the caller's mistake.
 		if key != "" && !errors.Is(refused, ErrRequestIDReused) {
-			key = subkey.Branch(key, "refused")
+			key = keynames.BranchSubkey(key, "refused")
 			w.working = WithIdempotencyKey(ctx, key)
 		}
 		if refused == nil {
@@ -222,9 +222,9 @@ func (w *worker) notCompleted(lease *Lease, done Done, err error) Attempt {
 	}
 	w.report(err)
 	if refused, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrTooLarge) {
-		return w.fail(lease, failkind.Check(lease.keepRefused(done, resultTooLarge(w.working, lease, done, refused))))
+		return w.fail(lease, workerlimit.AsFailedCheck(lease.keepRefused(done, resultTooLarge(w.working, lease, done, refused))))
 	}
-	return w.fail(lease, failkind.Check(fmt.Errorf("the board refused the result: %w", err)))
+	return w.fail(lease, workerlimit.AsFailedCheck(fmt.Errorf("the board refused the result: %w", err)))
 }
 
 // fail ends an attempt as failed. It parks the item if the error is permanent or this was the last attempt.

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/client/subkey"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -129,7 +129,7 @@ func keysFrom(ctx context.Context) *keyChain { return &keyChain{stringFrom(ctx, 
 func (k *keyChain) next(ctx context.Context) context.Context {
 	if k.key != "" {
 		ctx = WithIdempotencyKey(ctx, k.key)
-		k.key = subkey.Next(k.key)
+		k.key = keynames.NextSubkey(k.key)
 	}
 	return ctx
 }

@@ -3,13 +3,13 @@ package client
 import (
 	"errors"
 
-	"raftboard/client/worker/failkind"
+	"raftboard/client/worker/workerlimit"
 	boardpb "raftboard/fsm/pb"
 )
 
 // failureKind tells the board what has failed an attempt.
 func (l *Lease) failureKind(cause error) boardpb.FailureKind {
-	kind := failkind.Of(cause)
+	kind := workerlimit.KindOf(cause)
 	if kind == boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED && errors.Is(cause, ErrTimeLimit) {
 		return boardpb.FailureKind_FAILURE_KIND_TIME_LIMIT
 	}

@@ -8,8 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/client/worker/failkind"
-	"raftboard/client/worker/redraw"
+	"raftboard/client/worker/joblog"
 	"raftboard/client/worker/workerlimit"
 	boardpb "raftboard/fsm/pb"
 )
@@ -56,7 +55,7 @@ func withoutRedraws(text string) string {
 	if len(text) <= maxReason {
 		return text
 	}
-	return redraw.Last(text)
+	return joblog.LastDrawn(text)
 }
 
 // wordsOf returns the text of an error for the board. If the text is huge, it keeps both ends, because wrapping puts the root cause last.
@@ -192,7 +191,7 @@ func (w *worker) abandon(panicked any, leases ...*Lease) {
 		if leases[i].Context().Err() != nil { // the lease has ended already, so it cannot be failed
 			return w.lookUp(leases[i], cause)
 		}
-		return w.fail(leases[i], failkind.Crash(cause))
+		return w.fail(leases[i], workerlimit.AsCrash(cause))
 	}
 	w.attemptsEnded(leases, w.endAll(leases, end))
 	w.flushLogs()

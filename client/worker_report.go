@@ -12,8 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client/worker/joblog"
-	"raftboard/client/worker/secrets"
-	"raftboard/fsm/counts"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -33,7 +32,7 @@ func (b *Board) reportLink() joblog.Link {
 
 // secrets lists the texts to mask. It does not call Config.TokenFunc, which may be slow. It takes the token that the last
 // session used instead.
-func (c *Client) secrets() secrets.List {
+func (c *Client) secrets() joblog.Secrets {
 	// If the token file cannot be read, knownSecrets still remembers the tokens that the file held before.
 	token, _ := tokens{text: c.cfg.Token, file: c.cfg.TokenFile}.current()
 	used, _ := c.usedToken.Load().(string)
@@ -88,7 +87,7 @@ func (b *Board) attachReport(ctx context.Context, cmd *boardpb.Command, report *
 		cmd.WithReport = report
 		return nil
 	}
-	spent := counts.Only(report)
+	spent := attemptinfo.OnlyCounts(report)
 	if spent == nil {
 		return nil
 	}
@@ -114,7 +113,7 @@ func fitWithCounts(tickets []*ticket) int {
 
 // leastBytes is the room that a ticket needs in a command if its report is reduced to the counts.
 func (t *ticket) leastBytes() int {
-	return proto.Size(t.step) + packedExtra + proto.Size(counts.Only(t.report))
+	return proto.Size(t.step) + packedExtra + proto.Size(attemptinfo.OnlyCounts(t.report))
 }
 
 // reportOf joins the reports of a batch's tickets into one. If a ticket's report does not fit, reportOf includes only its counts,
@@ -138,7 +137,7 @@ func reportOf(tickets []*ticket) *boardpb.Report {
 			attempts = append(attempts, t.report.Attempts...)
 			used += size
 		} else {
-			attempts = append(attempts, counts.Only(t.report).GetAttempts()...)
+			attempts = append(attempts, attemptinfo.OnlyCounts(t.report).GetAttempts()...)
 			t.report = nil
 		}
 	}

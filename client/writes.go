@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -76,7 +76,7 @@ func (b *Board) requireUnique(ctx context.Context, key string) error {
 		return err
 	}
 	for _, space := range described.GetHead().GetSettings().GetNamespaces() {
-		if space.Unique && keyset.Match(space.Pattern, key) {
+		if space.Unique && keynames.Match(space.Pattern, key) {
 			return nil
 		}
 	}

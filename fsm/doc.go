@@ -30,7 +30,7 @@
 // fsm/state, the messages in fsm/pb, and what an agent is shown in fsm/view. The stories in
 // testdata are the specification: read them first.
 //
-// An entry has one budget for the work that grows with the state (fsm/budget). A commit stores what does
+// An entry has one budget for the work that grows with the state (fsm/limits). A commit stores what does
 // not fit as a follow-up, and followup.go does it in later entries.
 //
 // Before a commit ends, fsm/trigger compares its events with the triggers and posts their items.

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -38,7 +38,7 @@ func (r *queueRig) settle() (ticks int) {
 // inSmallSteps makes a machine take 2 items a step, and about as many an entry.
 func inSmallSteps(f *FSM) *FSM {
 	work := machineOf(f).state.Budget()
-	work.Limit, work.StepItems = 2*budget.Change-1, 2
+	work.Limit, work.StepItems = 2*limits.ChangeWork-1, 2
 	return f
 }
 

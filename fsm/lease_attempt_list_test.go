@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/attempts"
 	"raftboard/fsm/board"
 	"raftboard/fsm/insight"
@@ -74,7 +73,7 @@ func TestAnOutageKeepsEarlierWorkAndTheNumbersOfAttempts(t *testing.T) {
 		r.tryItem(3, postponeItem)
 		r.tryItem(16, failItem)
 		var numbers []uint32
-		for _, a := range attemptreads.AttemptsOf(r.board(), r.board().Lease("claims/0")) {
+		for _, a := range insight.AttemptsOf(r.board(), r.board().Lease("claims/0")) {
 			numbers = append(numbers, a.Log.Number)
 		}
 		if !slices.Equal(numbers, want) {

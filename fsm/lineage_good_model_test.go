@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -84,7 +84,7 @@ func walkRuns(t *testing.T, seeds []uint64, level uint32) (seen map[string]int, 
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &runWalk{queueRig: pipelineAt(t, level, []int{0, 0, 6, 25}[seed%4], ""), dice: rand.New(rand.NewPCG(seed, 4)),
-				limit: []int{0, budget.Change, 8 * budget.Change}[seed%3], seen: seen, broken: broken,
+				limit: []int{0, limits.ChangeWork, 8 * limits.ChangeWork}[seed%3], seen: seen, broken: broken,
 				made: map[string]*madeValue{}, attempts: map[string]*madeValue{}, current: map[string]*madeValue{}, inputs: map[string]*madeValue{},
 				lostAt: map[string]int{}, postedAt: map[string]int{}, accepted: map[string]bool{}, paid: map[string]int{}, keptBy: map[string]uint64{}}
 			w.walk()

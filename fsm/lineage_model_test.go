@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -32,7 +32,7 @@ func walkPipelines(t *testing.T, seeds []uint64, level uint32) (seen map[string]
 	seen, broken = map[string]int{}, map[string]string{}
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := &pipelineWalk{dice: rand.New(rand.NewPCG(seed, 5)), limit: []int{0, budget.Change, 8 * budget.Change}[seed%3], keepDone: 2 + 5*int(seed%4),
+			w := &pipelineWalk{dice: rand.New(rand.NewPCG(seed, 5)), limit: []int{0, limits.ChangeWork, 8 * limits.ChangeWork}[seed%3], keepDone: 2 + 5*int(seed%4),
 				lineageOracle: lineageOracle{queueRig: newRoomyQueueAt(t, level), items: map[string]*tracedItem{}, facts: map[string]*fact{},
 					stepsDone: map[string][]*fact{}, seen: seen, broken: broken}}
 			w.walk()

@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/dayhistory"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
@@ -178,7 +177,7 @@ func TestARunKnowsItsTimesAfterRetention(t *testing.T) {
 	r := forgetfulQueue(t, MaxLevel)
 	wantTimes := func(began, ended int64) {
 		t.Helper()
-		if runs, _, _ := attemptreads.RunsOf(r.board(), "", "", 0, false); runs[0].BeganWallMs != began || runs[0].EndedWallMs != ended {
+		if runs, _, _ := insight.RunsOf(r.board(), "", "", 0, false); runs[0].BeganWallMs != began || runs[0].EndedWallMs != ended {
 			t.Errorf("got %+v, want %d to %d", runs[0], began, ended)
 		}
 	}
@@ -198,7 +197,7 @@ func TestARunKnowsItsTimesAfterRetention(t *testing.T) {
 		r.must("purge claims/** done")
 	}
 	r.postAndFinish("claims/a/last")
-	if runs, _, _ := attemptreads.RunsOf(r.board(), "", "", 0, false); runs[0].Removed != 8 {
+	if runs, _, _ := insight.RunsOf(r.board(), "", "", 0, false); runs[0].Removed != 8 {
 		t.Errorf("got %+v, want 8 removed items", runs[0])
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 )
@@ -46,7 +45,7 @@ func TestPolledReadsAllocateNothingForEachItemOrEvent(t *testing.T) {
 		"failures": func() { insight.FailuresOf(b, "claims/p*", 0) },
 		"workers":  func() { insight.WorkersOf(b, "claims/p*", 0, 0, 0) },
 		"activity": func() { insight.ActivityOf(b, "claims/p*", 0, 0, 0) },
-		"runs":     func() { attemptreads.RunsOf(b, "", "", 0, false) },
+		"runs":     func() { insight.RunsOf(b, "", "", 0, false) },
 		"forecast": func() { insight.Forecasts(b, []string{"claims/p*"}, 0) },
 	} {
 		if n := testing.AllocsPerRun(1, read); n > 100 {

@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/attempts"
 	"raftboard/fsm/board"
-	"raftboard/fsm/counts"
 	"raftboard/fsm/files"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
@@ -87,7 +87,7 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 		return m.onCluster(c)
 	}
 	if c.WithReport != nil && m.state.HasBudgets(c.Board) { // the grants that the command causes must see what was spent
-		if spent := counts.Only(c.WithReport); spent != nil {
+		if spent := attemptinfo.OnlyCounts(c.WithReport); spent != nil {
 			m.report(c, spent)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -34,7 +34,7 @@ func TestTriggersPostWhatANaiveModelOwes(t *testing.T) {
 	for _, seed := range walkSeeds(t, *triggerWalks) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &triggerWalk{triggerOracle: triggerOracle{queueRig: newRoomyQueue(t), items: map[string]*modelItem{}, seen: seen},
-				dice: rand.New(rand.NewPCG(seed, 4)), limit: []int{0, budget.Change, 8 * budget.Change}[seed%3]}
+				dice: rand.New(rand.NewPCG(seed, 4)), limit: []int{0, limits.ChangeWork, 8 * limits.ChangeWork}[seed%3]}
 			w.walk()
 		})
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/node/schedule"
 )
@@ -44,7 +44,7 @@ func TestNoDueTimePostsTwiceAndNoneIsLost(t *testing.T) {
 	for _, seed := range walkSeeds(t, *triggerWalks) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &scheduleWalk{scheduleRig: newScheduleRig(t), dice: rand.New(rand.NewPCG(seed, 6)), seen: seen,
-				wrongClocks: seed%2 == 1, limit: []int{0, budget.Change, 8 * budget.Change}[seed%3]}
+				wrongClocks: seed%2 == 1, limit: []int{0, limits.ChangeWork, 8 * limits.ChangeWork}[seed%3]}
 			w.walk()
 		})
 	}

@@ -3,7 +3,7 @@ package fsm
 import (
 	"testing"
 
-	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -29,7 +29,7 @@ func TestLateCountsOfSixteenLostAttemptsReachTheSumsOnce(t *testing.T) {
 			}
 		}
 		const paid = 16 * 113
-		if got := attemptreads.SumsOf(r.board(), "claims/*"); got[0].Value != paid {
+		if got := insight.SumsOf(r.board(), "claims/*"); got[0].Value != paid {
 			t.Errorf("%s, the sums are %v, want %d", name, got, paid)
 		}
 		if len(r.board().RuleStates()) > 0 && r.firstBudget().Sum() != paid {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/board"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -109,7 +109,7 @@ func TestAWorkerBacksOffProbesAndRecovers(t *testing.T) {
 			c.other(a)
 			a.twin = a.restored()
 			for _, seconds := range c.pauses {
-				shown := attemptreads.ProcessesOf(a.board(), "")["w1"][0]
+				shown := insight.ProcessesOf(a.board(), "")["w1"][0]
 				if got := a.gets(boardpb.FieldBackingOff); got.RetryAfterMs != seconds*1000 || !shown.BacksOff || shown.Place.Host != "a" {
 					t.Fatalf("got %v and %v, want a pause of %d s", got, shown, seconds)
 				}

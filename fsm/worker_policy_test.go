@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -196,7 +196,7 @@ func TestTheDefaultRideOutFollowsTheTimeOfSuccess(t *testing.T) {
 		for range 5 {
 			a.ends("fail", a.claimForADay())
 		}
-		if got := attemptreads.ProcessesOf(a.board(), "")["w1"][0]; got.RidesOutMs != seconds*1000 {
+		if got := insight.ProcessesOf(a.board(), "")["w1"][0]; got.RidesOutMs != seconds*1000 {
 			t.Errorf("%q: %+v", process, got)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -50,11 +50,11 @@ func TestTheOldestEndedLogsGoFirstAndNoCountGoes(t *testing.T) {
 		r.endsWithLog("complete", r.claimForADay(), 40_000)
 	}
 	for key, gone := range map[string]bool{"claims/0": false, "claims/1": true, "claims/290": true, "claims/300": false} {
-		if a := attemptreads.AttemptsOf(r.board(), r.board().Lease(key))[0]; a.LogGone != gone || (len(a.Log.Output) == 0) != gone {
+		if a := insight.AttemptsOf(r.board(), r.board().Lease(key))[0]; a.LogGone != gone || (len(a.Log.Output) == 0) != gone {
 			t.Errorf("the log of %s has %d pieces, and is gone: %t", key, len(a.Log.Output), a.LogGone)
 		}
 	}
-	if sums := attemptreads.SumsOf(r.board(), "claims/*"); sums[0].Value != 30.1 || r.storedLogs() != 7 {
+	if sums := insight.SumsOf(r.board(), "claims/*"); sums[0].Value != 30.1 || r.storedLogs() != 7 {
 		t.Errorf("the sums are %v, with %d logs", sums, r.storedLogs())
 	}
 	r.must(`op board_close {name: "default"}`)
@@ -71,11 +71,11 @@ func TestSumsOutliveTheAttemptsThatAnItemListsButNotTheItem(t *testing.T) {
 			r.endsWithLog("fail", r.must(`op claim {key: "claims/0" max_attempts: 1000}`), 10)
 		}
 		r.endsWithLog("complete", r.must("claim claims/0"), 10)
-		newest := attemptreads.AttemptsOf(r.board(), r.board().Lease("claims/0"))[0]
-		if got := fmt.Sprint(attemptreads.SumsOf(r.board(), "claims/0")[0].Value, newest.Counts[0].Value, newest.Log.Number, r.storedLogs()); got != "3 0.1 30 8" {
+		newest := insight.AttemptsOf(r.board(), r.board().Lease("claims/0"))[0]
+		if got := fmt.Sprint(insight.SumsOf(r.board(), "claims/0")[0].Value, newest.Counts[0].Value, newest.Log.Number, r.storedLogs()); got != "3 0.1 30 8" {
 			t.Errorf("the sum, the last count, its attempt and the number of logs are %s", got)
 		}
-		if r.must("%s", removal); r.storedLogs() > 0 || len(attemptreads.SumsOf(r.board(), "**")) > 0 {
+		if r.must("%s", removal); r.storedLogs() > 0 || len(insight.SumsOf(r.board(), "**")) > 0 {
 			t.Errorf("%s leaves logs or counts", removal)
 		}
 		r.must("enqueue claims/0 1")
@@ -94,7 +94,7 @@ func TestSumsSayHowManyCountsTheyLeaveOut(t *testing.T) {
 	for i := range 100 {
 		r.must(`op report {attempts {key: %q generation: 1 counts {name: "file%d" value: 7} counts {name: "tokens" value: 2}}}`, r.claimForADay().Key, i)
 	}
-	sums := attemptreads.SumsOf(r.board(), "claims/*")
+	sums := insight.SumsOf(r.board(), "claims/*")
 	first, last := sums[0], sums[len(sums)-1]
 	if got := fmt.Sprintln(len(sums), first.Name, first.Value, last.Name, last.Value); got != "65 (omitted) 37 tokens 200\n" {
 		t.Errorf("the number of sums, the first and the last are %s", got)
@@ -112,11 +112,11 @@ func TestARestoredBoardKeepsItsLogsAndCounts(t *testing.T) {
 			t.Fatal(got)
 		}
 		b := r.board()
-		log := attemptreads.AttemptsOf(b, b.Lease("claims/0"))[0].Log
+		log := insight.AttemptsOf(b, b.Lease("claims/0"))[0].Log
 		if r.storedLogs() != items || len(log.Output[0].Data) != 30_000 || log.Process.Host != "gpu" || !b.Settings().GetKeepLogs() {
 			t.Errorf("%d of %d logs are left, and the first is %.200v", r.storedLogs(), items, log)
 		}
-		if sums, streak := attemptreads.SumsOf(b, "**"), b.FailureStreak(b.Loop(w.loop)); sums[0].Value != float64(items)/10 || streak != nil {
+		if sums, streak := insight.SumsOf(b, "**"), b.FailureStreak(b.Loop(w.loop)); sums[0].Value != float64(items)/10 || streak != nil {
 			t.Errorf("the sums are %v, and the ended worker has %v", sums, streak)
 		}
 		if r.must("op cluster_set {memory_budget_bytes: %d}", 1<<20); r.storedLogs() != 1 {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/attempts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
@@ -165,7 +165,7 @@ func TestASlowSlotHoldsBackOnlyUntriedItemsOnceItsTimeIsUp(t *testing.T) {
 		a.ends("fail", got)
 	}
 	a.gets(boardpb.FieldSlotPaused)
-	name := retryfor.SlotName(a.board().Loop(a.loop), 0)
+	name := attempts.SlotName(a.board().Loop(a.loop), 0)
 	a.must("op loop_close {}")
 	if left := a.board().StreakNamed(name); left != nil {
 		t.Fatalf("the record outlives its worker: %v", left)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -19,16 +19,16 @@ func TestARideOutIsListedExactlyWhileItHoldsALastAttemptBack(t *testing.T) {
 	other := r.slot("b", "2", policy)
 	other.now += 59_000
 	other.gets(boardpb.FieldRidingOut)
-	waits, _ := attemptreads.RetryWaitsOf(other.board(), "")
+	waits, _ := insight.RetryWaitsOf(other.board(), "")
 	if len(waits) != 1 || !waits[0].RidesOut || waits[0].EndsInMs != 1000 {
 		t.Fatalf("a second before the end, the waits are %v", waits)
 	}
-	if waits, _ := attemptreads.RetryWaitsOf(other.board(), "claims/x*"); len(waits) > 0 {
+	if waits, _ := insight.RetryWaitsOf(other.board(), "claims/x*"); len(waits) > 0 {
 		t.Errorf("another pattern has %+v", waits[0])
 	}
 	other.now += 1000
 	other.must("enqueue claims/later 1")
-	if waits, _ := attemptreads.RetryWaitsOf(other.board(), ""); len(waits) > 0 {
+	if waits, _ := insight.RetryWaitsOf(other.board(), ""); len(waits) > 0 {
 		t.Errorf("after the end there is still %+v", waits[0])
 	}
 	other.gets("claims/0")
@@ -41,7 +41,7 @@ func TestAReaderSeesOnlyTheFailingGroupsWithinItsPattern(t *testing.T) {
 	r.loop = r.must(`op loop_open {process {worker_id: "1" pattern: "claims/**" policy {retry_for_ms: 60000}}}`).Loop
 	r.failMany(5, "claims/east/%d", "HTTP 503", false)
 	for pattern, want := range map[string][]string{"": {"claims/east/"}, "claims/west/*": nil} {
-		if got := attemptreads.ProcessesOf(r.board(), pattern)["w1"][0].FailingGroups; !slices.Equal(got, want) {
+		if got := insight.ProcessesOf(r.board(), pattern)["w1"][0].FailingGroups; !slices.Equal(got, want) {
 			t.Errorf("a reader of %q sees %v", pattern, got)
 		}
 	}
@@ -51,7 +51,7 @@ func TestAPostponementIsNoPauseBetweenRetries(t *testing.T) {
 	a := queueOfItems(t, 1).retryingSlots("1", 1, halfAnHourMs)[0]
 	a.failsAndWaits(a.gets("claims/0"), `reason: "HTTP 503"`)
 	a.must(`op release {key: "claims/0" generation: %d retry_after_ms: 3600000}`, a.gets("claims/0").Generation)
-	if waits, _ := attemptreads.RetryWaitsOf(a.board(), ""); len(waits) > 0 {
+	if waits, _ := insight.RetryWaitsOf(a.board(), ""); len(waits) > 0 {
 		t.Errorf("the postponed item is listed as %+v", waits[0])
 	}
 }
@@ -73,11 +73,11 @@ func TestTheListOfWaitsIsBoundedAndCountsWhatItLeavesOut(t *testing.T) {
 		a.failMany(1, "claims/"+letter+"%d", "no "+letter, false)
 	}
 	a.failMany(2100, "claims/z%d", "HTTP 503", false)
-	waits, unlisted := attemptreads.RetryWaitsOf(a.board(), "")
+	waits, unlisted := insight.RetryWaitsOf(a.board(), "")
 	if len(waits) != 10 || waits[0].Items != 1989 || unlisted != 111+2 {
 		t.Fatalf("got %v, and %d unlisted items", waits, unlisted)
 	}
-	if waits, _ := attemptreads.RetryWaitsOf(a.board(), "claims/z1*"); waits[0].Pattern != "claims/z1*" {
+	if waits, _ := insight.RetryWaitsOf(a.board(), "claims/z1*"); waits[0].Pattern != "claims/z1*" {
 		t.Errorf("%s reaches beyond the pattern of the read", waits[0].Pattern)
 	}
 }
@@ -89,7 +89,7 @@ func BenchmarkRetryWaitsOf100000FailedItems(b *testing.B) {
 		board := a.board()
 		b.Run(policy, func(b *testing.B) {
 			for b.Loop() {
-				attemptreads.RetryWaitsOf(board, "")
+				insight.RetryWaitsOf(board, "")
 			}
 		})
 	}

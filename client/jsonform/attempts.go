@@ -3,7 +3,7 @@ package jsonform
 import (
 	"encoding/base64"
 
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
@@ -98,7 +98,7 @@ func landing(l *wirepb.Landing) Object {
 	o.AddSet("problem", l.Problem)
 	o.AddSet("ref", l.Ref)
 	o.AddSet("only_on", l.OnlyOn)
-	o.AddSet("command", attempttext.ShowSaved(l, hint.POSIX))
+	o.AddSet("command", queuetext.ShowSaved(l, hint.POSIX))
 	return o
 }
 

@@ -12,19 +12,9 @@ func DiskBudget(d *wirepb.DiskBudget) Object {
 	return o
 }
 
-// LargestBoard is the first of the boards with the greatest size, or nil if all are empty.
-func LargestBoard(boards []*wirepb.BoardRow, size func(*wirepb.BoardRow) uint64) (largest *wirepb.BoardRow) {
-	for _, b := range boards {
-		if size(b) > size(largest) {
-			largest = b
-		}
-	}
-	return largest
-}
-
 // withLargest adds to a budget the board that takes most of it.
 func withLargest(budget Object, boards []*wirepb.BoardRow, size func(*wirepb.BoardRow) uint64) Object {
-	if largest := LargestBoard(boards, size); largest != nil {
+	if largest := wirepb.LargestBoard(boards, size); largest != nil {
 		return append(budget, Obj("largest_board", largest.Name, "largest_board_bytes", size(largest))...)
 	}
 	return budget

@@ -3,7 +3,7 @@ package jsonform
 import (
 	"strings"
 
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
@@ -66,7 +66,7 @@ func Why(rev uint64, key string, answer *wirepb.WhyAnswer, commandOf func(*wirep
 	o.AddSet("sums", Sums(answer.GetSums()))
 	o.AddSet("landings", Each(answer.GetLandings(), func(l *wirepb.Landing) Object {
 		row := landing(l)
-		row.AddSet("sent_back", attempttext.Superseded(l, answer))
+		row.AddSet("sent_back", queuetext.Superseded(l, answer))
 		return row
 	}))
 	return o

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"raftboard/client"
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
@@ -43,7 +43,7 @@ func StillToPost(q *wirepb.QueueAnswer) (o Object) {
 	if f := q.GetFeeders(); f != nil {
 		feeders := Obj("awaited", f.Awaited, "later", f.Later, "paused", f.Paused, "parked", f.Parked, "stuck", f.Stuck, "posted_before", f.PostedBefore)
 		feeders.AddSet("patterns", f.Patterns)
-		feeders.AddSet("note", triggertext.Feeders(q))
+		feeders.AddSet("note", queuetext.Feeders(q))
 		o.Add("feeders", feeders)
 	}
 	return o

@@ -1,7 +1,7 @@
 package jsonform
 
 import (
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 )
@@ -71,10 +71,10 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("theirs", r.GetTheirs())
 	o.AddSet("overlap", r.GetOverlap())
 	o.AddSet("missing", r.GetMissing())
-	if attempttext.Offered(r) {
+	if queuetext.Offered(r) {
 		o.Add("offered", true)
 		if r.Message == "" {
-			o.Add("message", "offered; "+attempttext.AfterOffer)
+			o.Add("message", "offered; "+queuetext.AfterOffer)
 		}
 	}
 	AddRefusal(&o, r)

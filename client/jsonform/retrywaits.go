@@ -1,7 +1,7 @@
 package jsonform
 
 import (
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -17,7 +17,7 @@ func RetryWaits(waits *wirepb.RetryWaits, word func(*boardpb.Wording) string) (o
 		row.AddSet("failure", w.Failure)
 		addReasonLine(&row, "last_error_line", w.LastError)
 		return append(row, Obj("last_error_key", w.LastErrorKey, "last_error", w.LastError,
-			"message", attempttext.Waiting(w), "hint", word(attempttext.HowToEnd(w)))...)
+			"message", queuetext.Waiting(w), "hint", word(queuetext.HowToEnd(w)))...)
 	}))
 	o.AddSet("retries_unlisted", waits.GetUnlisted())
 	return o

@@ -1,7 +1,7 @@
 package jsonform
 
 import (
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -9,8 +9,8 @@ import (
 // TriggerAdded answers the adding, pausing or resuming of a trigger. The rows were read afterwards.
 func TriggerAdded(name string, res *boardpb.Result, rows []*wirepb.TriggerRow) Object {
 	o := TriggerChanged(name, res)
-	o.addNextTimes(triggertext.Named(rows, name))
-	o.AddSet("warning", triggertext.Warning(rows, name))
+	o.addNextTimes(queuetext.TriggerNamed(rows, name))
+	o.AddSet("warning", queuetext.TriggerWarning(rows, name))
 	return o
 }
 
@@ -28,7 +28,7 @@ func (o *Object) addSchedule(row *wirepb.TriggerRow) {
 	o.AddSet("last_item", row.GetTrigger().GetProgress().GetLastItem())
 	o.AddSet("held_up", row.GetHeldUp())
 	o.AddSet("held_up_since", Time(row.GetHeldUpSinceMs()))
-	o.AddSet("reason", triggertext.HeldUp(row))
+	o.AddSet("reason", queuetext.TriggerHeldUp(row))
 }
 
 func (o *Object) addNextTimes(row *wirepb.TriggerRow) {

@@ -3,7 +3,7 @@ package jsonform
 import (
 	"slices"
 
-	"raftboard/client/recipient"
+	"raftboard/client/keynames"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -26,7 +26,7 @@ func Letter(row *wirepb.ProjectRow) Object {
 		}
 	}
 	if m.GetToAll() {
-		to = append(to, recipient.All)
+		to = append(to, keynames.AllRecipients)
 	}
 	for _, item := range m.GetToItems() {
 		if !slices.Contains(to, item.Key) {

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/client/worker/diskname"
+	"raftboard/client/worker/workpath"
 	"raftboard/internal/platform"
 )
 
@@ -53,7 +53,7 @@ func (s Store) locate(name string) (Profile, error) {
 	if err := CheckName(name); err != nil {
 		return Profile{}, err
 	}
-	name = diskname.AsOnDisk(s.profilesDir(), name)
+	name = workpath.AsOnDisk(s.profilesDir(), name)
 	return Profile{Name: name, Dir: filepath.Join(s.profilesDir(), name)}, nil
 }
 
@@ -64,7 +64,7 @@ func (s Store) locateExactly(name string) (Profile, error) {
 	if err != nil {
 		return p, err
 	}
-	if err := diskname.In(s.profilesDir()).Add(name); err != nil {
+	if err := workpath.NamesIn(s.profilesDir()).Add(name); err != nil {
 		return p, fmt.Errorf("%q cannot name a profile here, because %w", name, err)
 	}
 	return p, nil
@@ -86,7 +86,7 @@ func (s Store) Current() (string, error) {
 	if err := CheckName(name); err != nil {
 		return "", fmt.Errorf("%s: %w", s.currentFile(), err)
 	}
-	return diskname.AsOnDisk(s.profilesDir(), name), nil
+	return workpath.AsOnDisk(s.profilesDir(), name), nil
 }
 
 // Selected returns the profile to use, given the name that the user chose, or "" for no choice. It

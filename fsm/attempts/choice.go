@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
@@ -93,14 +92,14 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	}
 	// The common case ends early: nobody backs off, and the first item has had no attempt.
 	mayBackOff := isFailing(worker) || isFailing(slot)
-	if retryfor.Ms(loop) > 0 {
-		mayBackOff = retryfor.SlotOf(x, loop, loop.Process.GetSlot()).HoldsBack(claim.First)
+	if RetryForMs(loop) > 0 {
+		mayBackOff = SlotOf(x, loop, loop.Process.GetSlot()).HoldsBack(claim.First)
 	}
 	if !mayBackOff && len(x.Lease(claim.First).Previous) == 0 {
 		return Choice{Key: claim.First}
 	}
 	c := &chooser{Crew: Crew{Board: x}, Choice: Choice{Why: boardpb.FieldLeftToOthers, PauseMs: askAgainMs}, x: x, loop: loop, claim: claim}
-	if retryfor.Ms(loop) > 0 {
+	if RetryForMs(loop) > 0 {
 		c.chooseWithRetryFor()
 		return c.Choice
 	}
@@ -268,7 +267,7 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 	if len(l.Previous) == 0 {
 		return Wait{}
 	}
-	if w, hasKeeper := c.waitForKeeper(loop, l); hasKeeper || retryfor.Ms(loop) > 0 {
+	if w, hasKeeper := c.waitForKeeper(loop, l); hasKeeper || RetryForMs(loop) > 0 {
 		return w
 	}
 	now := c.Board.T()

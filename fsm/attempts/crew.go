@@ -3,7 +3,6 @@ package attempts
 import (
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
@@ -58,7 +57,7 @@ func failsEverywhere(b Board, worker *boardpb.Loop) bool {
 	if !b.AtLevel(state.Level5) {
 		return isSuspect(b.FailureStreak(worker))
 	}
-	if retryfor.Ms(worker) > 0 { // a worker with --retry-for has streaks only for its slots
+	if RetryForMs(worker) > 0 { // a worker with --retry-for has streaks only for its slots
 		var h Health
 		h.addSlowSlots(b, worker)
 		return h.BacksOff
@@ -69,7 +68,7 @@ func failsEverywhere(b Board, worker *boardpb.Loop) bool {
 // hasSlotBelow tells whether any slot of a worker has failed fewer than that many items in a row.
 func hasSlotBelow(b Board, worker *boardpb.Loop, strikes uint32) bool {
 	for slot := range slotsOf(worker) {
-		if b.StreakNamed(retryfor.SlotName(worker, slot)).GetStrikes() < strikes {
+		if b.StreakNamed(SlotName(worker, slot)).GetStrikes() < strikes {
 			return true
 		}
 	}
@@ -273,7 +272,7 @@ func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
 		h.BacksOff, h.PauseMs = c.backOffAtLevel4(worker)
 		return h
 	}
-	if retryfor.Ms(worker) > 0 {
+	if RetryForMs(worker) > 0 {
 		h.addSlowSlots(c.Board, worker)
 		return h
 	}
@@ -286,7 +285,7 @@ func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
 		return h
 	}
 	for slot := range slotsOf(worker) {
-		if s := c.Board.StreakNamed(retryfor.SlotName(worker, slot)); backsOff(s) {
+		if s := c.Board.StreakNamed(SlotName(worker, slot)); backsOff(s) {
 			h.FailingSlots = append(h.FailingSlots, slot)
 			if len(h.FailingSlots) == 1 {
 				h.Streak, h.PauseMs = s, c.pauseMs(s, longestPauseMs)

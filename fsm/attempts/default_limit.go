@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
@@ -20,7 +19,7 @@ func hasDefaultLimit(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, ofClaim
 		return false
 	}
 	space := x.Space(l.Key)
-	return space != nil && space.MaxAttempts == 0 && retryfor.Ms(loop) == 0
+	return space != nil && space.MaxAttempts == 0 && RetryForMs(loop) == 0
 }
 
 // CountFailure returns the held lease l, whose attempt has just failed, with that failure counted if the default limit applies.

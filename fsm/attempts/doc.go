@@ -12,7 +12,11 @@
 //   - A worker rests when a job has asked it to pause, and drains when it is shutting down.
 //
 // streak.go keeps the records, crew.go judges workers by them, and choice.go picks the item of a claim.
-// A worker with retry_for_ms follows package retryfor instead, through retry_for.go.
 //
 // A worker sends at most one bounded report a second for all its slots, and a short job's log comes with its completion.
+//
+// A worker with retry_for_ms follows another rule, from feature level 6 on: a failed item is tried again after pauses that
+// double from 1 s to 5 minutes, and is parked once it has used its attempts and its pauses add up to that time.
+// retry_for_item.go has that rule. retry_for_slot.go slows down a slot that keeps failing, and retry_for_fleet.go moves a
+// retry to another slot. Those two decide only when and where an item runs, and none guesses whose fault a failure is.
 package attempts

@@ -2,7 +2,6 @@ package attempts
 
 import (
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
@@ -44,7 +43,7 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 	switch {
 	case !x.AtLevel(state.Level5):
 		endAtLevel4(x, l, loop, e)
-	case retryfor.Ms(loop) > 0 && isLivingWorker(x, loop):
+	case RetryForMs(loop) > 0 && isLivingWorker(x, loop):
 		endWithRetryFor(x, l, loop, e)
 	case completed && isLivingWorker(x, loop):
 		recordSuccess(x, l, loop)

@@ -3,13 +3,12 @@ package attempts
 import (
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
 // Board is a Txn or a View, so that a read explains a decision by the rule that makes it.
 type Board interface {
-	retryfor.Board
+	RetryBoard
 	AtLevel(level uint32) bool
 	AttemptLog(key string, generation uint64) *boardpb.AttemptLog
 }

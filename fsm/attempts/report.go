@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/logtail"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -49,7 +49,7 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	}
 	if log.StdoutIsResult {
 		// The result has the standard output already, so the log keeps only the standard error, which false selects.
-		log.Output = slices.Clone(logtail.Stream(log.Output, false))
+		log.Output = slices.Clone(attemptinfo.LogStream(log.Output, false))
 	}
 	if o.Progress != nil && *o.Progress != log.Progress {
 		log.Progress, log.ProgressWallMs = *o.Progress, x.Wall()
@@ -111,9 +111,9 @@ func addOutput(x *state.Txn, log *boardpb.AttemptLog, o *boardpb.AttemptReport) 
 		if piece.GetStdout() {
 			printed = &log.StdoutBytes
 		}
-		if logtail.End(piece) > *printed {
-			fresh = append(fresh, logtail.From(piece, *printed))
-			*printed = logtail.End(piece)
+		if attemptinfo.OutputEnd(piece) > *printed {
+			fresh = append(fresh, attemptinfo.OutputFrom(piece, *printed))
+			*printed = attemptinfo.OutputEnd(piece)
 			log.PrintedWallMs = max(log.PrintedWallMs, log.BeganWallMs, x.Wall()-o.QuietMs)
 		}
 	}
@@ -121,7 +121,7 @@ func addOutput(x *state.Txn, log *boardpb.AttemptLog, o *boardpb.AttemptReport) 
 		log.PrintedWallMs = max(log.PrintedWallMs, log.BeganWallMs, x.Wall()-o.QuietMs)
 	}
 	if len(fresh) > 0 && x.Settings().GetKeepLogs() {
-		log.Output = logtail.Append(log.Output, fresh...)
+		log.Output = attemptinfo.AppendLog(log.Output, fresh...)
 	}
 }
 

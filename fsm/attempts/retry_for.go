@@ -5,11 +5,10 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
-// This file applies the rules of package retryfor to the claims and the ended attempts of a worker with --retry-for. A
+// This file applies the rules of retry_for_*.go to the claims and the ended attempts of a worker with --retry-for. A
 // slot runs one job of a worker at a time. One that keeps failing is "slow": it pauses between items. Unlike the rules for other workers
 // (the ride-out of crew.go), nothing here guesses whether the item or the worker is at fault.
 
@@ -18,8 +17,8 @@ const askAtOnceMs = 10
 
 // chooseWithRetryFor takes the first item that waits neither for the slot's pause nor for a better slot.
 func (c *chooser) chooseWithRetryFor() {
-	slot := retryfor.SlotOf(c.x, c.loop, c.loop.Process.GetSlot())
-	fleet := retryfor.NewFleet(c.x, c.loop)
+	slot := SlotOf(c.x, c.loop, c.loop.Process.GetSlot())
+	fleet := NewFleet(c.x, c.loop)
 	pauseMs := slot.PauseLeftMs()
 	// A slow slot runs one item at a time, so it must wait while its last item still runs.
 	if slot.Streak != nil && c.runningProbe(slot.Streak) != nil {
@@ -54,7 +53,7 @@ func (c *chooser) chooseWithRetryFor() {
 }
 
 // leavesRetry tells whether an item waits for another worker or slot.
-func (c *chooser) leavesRetry(fleet *retryfor.Fleet, l *boardpb.Lease) bool {
+func (c *chooser) leavesRetry(fleet *Fleet, l *boardpb.Lease) bool {
 	if c.keepsApart(l) {
 		return true
 	}
@@ -73,7 +72,7 @@ func (c *chooser) leavesRetry(fleet *retryfor.Fleet, l *boardpb.Lease) bool {
 // likeliestToSucceed returns the item that a slow slot should run instead of the chosen one. Among the items of the same group,
 // it prefers the fewest failures, then the key that is least like the slot's failed ones, and then the last in the queue. A
 // block of bad items then costs no pauses.
-func (c *chooser) likeliestToSucceed(slot retryfor.Slot, skips func(key string) bool) string {
+func (c *chooser) likeliestToSucceed(slot Slot, skips func(key string) bool) string {
 	rank := func(key string) []int {
 		return []int{int(c.x.Lease(key).Retries.GetFailures()), likeness(key, slot.Streak.Keys)}
 	}
@@ -96,16 +95,16 @@ func (c *chooser) likeliestToSucceed(slot retryfor.Slot, skips func(key string) 
 func endWithRetryFor(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Ending) {
 	switch e.Cause {
 	case boardpb.EndedBy_ENDED_BY_COMPLETED:
-		retryfor.NoteSuccess(x, loop, l.Key)
-		if !retryfor.IsProven(x, loop) {
+		NoteSuccess(x, loop, l.Key)
+		if !IsProven(x, loop) {
 			worker := changedWorker(x, loop)
-			retryfor.MarkProven(worker.History, loop)
+			MarkProven(worker.History, loop)
 			x.PutFailureStreak(worker)
 		}
 		recordSuccess(x, l, loop) // for the workers with a ride-out that share its queue
 	case boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
 		if e.Failed {
-			retryfor.NoteFailure(x, loop, l)
+			NoteFailure(x, loop, l)
 		}
 	}
 }
@@ -113,8 +112,8 @@ func endWithRetryFor(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Endin
 // addSlowSlots completes the health of a worker with retry_for_ms.
 func (h *Health) addSlowSlots(b Board, worker *boardpb.Loop) {
 	slowForAll := uint32(0)
-	for number := range retryfor.Slots(worker) {
-		slot := retryfor.SlotOf(b, worker, number)
+	for number := range Slots(worker) {
+		slot := SlotOf(b, worker, number)
 		groups := slot.SlowGroups()
 		if len(groups) == 0 || !slot.HasFailedLately() {
 			continue
@@ -131,15 +130,15 @@ func (h *Health) addSlowSlots(b Board, worker *boardpb.Loop) {
 	}
 	slices.Sort(h.FailingGroups)
 	h.FailingGroups = slices.Compact(h.FailingGroups)
-	if slowForAll == retryfor.Slots(worker) {
+	if slowForAll == Slots(worker) {
 		h.BacksOff, h.FailingSlots = true, nil
 	}
 }
 
 // ClaimLimit is the limit on attempts for a claim of a loop. asked is the claim's own limit, and 0 means no limit.
 func ClaimLimit(loop *boardpb.Loop, asked uint32) uint32 {
-	if retryfor.Ms(loop) > 0 {
-		return cmp.Or(asked, retryfor.DefaultAttempts)
+	if RetryForMs(loop) > 0 {
+		return cmp.Or(asked, DefaultAttempts)
 	}
 	return asked
 }

@@ -9,7 +9,6 @@ import (
 
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
@@ -40,7 +39,7 @@ func slotsOf(worker *boardpb.Loop) uint32 {
 // streaksOf returns the records of a loop's worker and slot, which may be nil.
 func streaksOf(b Board, loop *boardpb.Loop) (worker, slot *boardpb.FailureStreak) {
 	if worker = b.FailureStreak(loop); worker.GetHistory().GetHasFailed() && slotsOf(loop) > 0 {
-		slot = b.StreakNamed(retryfor.SlotName(loop, loop.Process.GetSlot()))
+		slot = b.StreakNamed(SlotName(loop, loop.Process.GetSlot()))
 	}
 	return worker, slot
 }
@@ -78,7 +77,7 @@ func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	// the worker does.
 	probesForWorker := slot != nil && !isFailing(slot) && isProbe(worker, l)
 	if slotsOf(loop) > 0 && !probesForWorker {
-		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: retryfor.SlotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
+		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: SlotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
 		extend(x, slot, l)
 	}
 	if isFailing(slot) && !isFailing(worker) { // one dead slot must not stop the others

@@ -3,7 +3,7 @@ package board
 import (
 	"cmp"
 
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/stored"
@@ -45,11 +45,11 @@ var (
 
 func checkUpload(id, sha string) *boardpb.Result {
 	const idDigits = 32
-	if !attachname.IsHex(id, idDigits) {
+	if !filelist.IsHex(id, idDigits) {
 		return bad("id", "give %d hex digits in lower case", idDigits)
 	}
-	if sha != "" && !attachname.IsHex(sha, attachname.HashDigits) {
-		return bad("sha256", "give %d hex digits in lower case", attachname.HashDigits)
+	if sha != "" && !filelist.IsHex(sha, filelist.HashDigits) {
+		return bad("sha256", "give %d hex digits in lower case", filelist.HashDigits)
 	}
 	return nil
 }

@@ -5,8 +5,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/attempts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 	"raftboard/internal/testing/planted"
 )
@@ -434,7 +434,7 @@ func Fail(x *state.Txn, o *boardpb.Fail) *boardpb.Result {
 	if o.FailedWait != "" {
 		x.GiveUpAt(l, o.FailedWait)
 	}
-	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0
+	retriesForATime := attempts.RetryForMs(x.Loop(l.Loop)) > 0
 	r = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
 	r.RetryAfterMs = failLease(x, l, boardpb.EndedBy_ENDED_BY_FAILED, o)
 	if retriesForATime { // a remembered answer keeps these two

@@ -5,13 +5,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/attempts"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
 // This file decides what follows a failed attempt: the item is parked, or it is tried again after a pause. The worker
-// gives the length of that pause. But if the worker has set retry_for_ms (--retry-for), package retryfor chooses it.
+// gives the length of that pause. But if the worker has set retry_for_ms (--retry-for), package attempts chooses it.
 
 // fieldRetryFor marks the answer to a failure whose pause the board has chosen.
 const fieldRetryFor = "retry_for"
@@ -38,13 +38,13 @@ func failLease(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, o *boardpb
 	// A job has run if the worker reports a failure, or has confirmed the lease. A lease is unconfirmed if it was granted to a
 	// waiting claim whose caller has not answered since.
 	wasTried := cause == boardpb.EndedBy_ENDED_BY_FAILED || !isUnconfirmed(l)
-	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0 && wasTried
+	retriesForATime := attempts.RetryForMs(x.Loop(l.Loop)) > 0 && wasTried
 	if retriesForATime && !park {
 		l = x.CloneLease(l)
 		if isCrash || isCheck { // waiting mends neither, so the claim's limit on attempts stays in force
-			l.Retries = retryfor.AfterCrashOrCheck(x, l, o.RetryAfterMs)
+			l.Retries = attempts.AfterCrashOrCheck(x, l, o.RetryAfterMs)
 		} else {
-			l.Retries, park = retryfor.AfterFailure(x, l, o.RetryAfterMs)
+			l.Retries, park = attempts.AfterFailure(x, l, o.RetryAfterMs)
 			l.MaxAttempts = 0 // AfterFailure has decided whether to park, so the claim's limit must not; the namespace's still can
 		}
 		pauseMs = l.Retries.PauseMs

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"raftboard/fsm/counts"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -194,7 +194,7 @@ func RequiredLevel(c *boardpb.Command) uint32 {
 	if isLongAppend(c.GetTxn()) {
 		level = state.Level5
 	}
-	if counts.AnyRising(c.GetWithReport()) {
+	if attemptinfo.AnyRisingCount(c.GetWithReport()) {
 		level = state.Level6
 	}
 	eachOperation(c, func(op *descriptor, o any) {

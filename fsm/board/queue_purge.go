@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -32,7 +32,7 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 			selects: func(l *boardpb.Lease) bool { return pattern.Match(l.Key) && p.hasWantedEnding(l, o) }}
 		consider = keepers.consider
 		// The searches are charged last. Otherwise a long chain would use up the budget of each step before it has removed much.
-		defer func() { x.Budget().Spend(budget.Read * keepers.reads) }()
+		defer func() { x.Budget().Spend(limits.ReadWork * keepers.reads) }()
 	}
 	if _, r := leasedSpaces(x.Schema(), pattern); r != nil {
 		if !slices.ContainsFunc(x.Schema().Meets(pattern), isOwned) {
@@ -66,7 +66,7 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 			return true
 		}
 		if pattern.Match(key) {
-			x.Budget().Spend(budget.Read)
+			x.Budget().Spend(limits.ReadWork)
 			if !consider(key) {
 				out.Key = key + atKeyAgain
 				return false
@@ -104,7 +104,7 @@ func RemoveExpired(x *state.Txn) {
 
 // RemoveSpared removes an expired item that RemoveExpired has kept so far.
 func RemoveSpared(x *state.Txn, key string) {
-	x.Budget().Spend(4 * budget.Change)
+	x.Budget().Spend(4 * limits.ChangeWork)
 	purger{x: x, byRetention: true, tally: &boardpb.Tally{}}.removeItem(x.Lease(key), x.Space(key).KeepResults)
 }
 
@@ -147,7 +147,7 @@ func (p purger) considerItem(key string, o *boardpb.Purge) {
 	case p.isNeeded(l):
 		p.tally.Needed++
 	default:
-		p.x.Budget().Spend(2 * budget.Change)
+		p.x.Budget().Spend(2 * limits.ChangeWork)
 		p.removeItem(l, o.KeepResults)
 	}
 }
@@ -214,7 +214,7 @@ func (p purger) removeItem(l *boardpb.Lease, keepResults bool) {
 	p.tally.Purged++
 	p.remove(l.Key)
 	if !p.dryRun {
-		p.x.Budget().Spend(budget.Read * len(l.Needs))
+		p.x.Budget().Spend(limits.ReadWork * len(l.Needs))
 		p.x.CountRemovedItem(l, p.byRetention)
 	}
 }
@@ -227,7 +227,7 @@ func (p purger) remove(key string) {
 	if p.dryRun {
 		return
 	}
-	p.x.Budget().Spend(budget.Read * p.x.AttachmentCount(key))
+	p.x.Budget().Spend(limits.ReadWork * p.x.AttachmentCount(key))
 	ev := p.x.NewEvent()
 	ev.Kind, ev.Surface, ev.Key, ev.Reason = boardpb.Kind_KIND_DELETE, boardpb.Surface_SURFACE_KV, key, reasonPurged
 	ev.PriorVersion = p.x.Key(key).NewestVersion()

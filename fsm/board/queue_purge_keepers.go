@@ -1,7 +1,7 @@
 package board
 
 import (
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -103,7 +103,7 @@ func (s *keeperSearch) consider(key string) (finished bool) {
 		if isFull || !s.dryRun && s.awaitsFollowUp(l) {
 			return false
 		}
-		s.x.Budget().Spend(2 * budget.Change)
+		s.x.Budget().Spend(2 * limits.ChangeWork)
 		s.removeItem(l, s.op.KeepResults)
 	}
 	return true

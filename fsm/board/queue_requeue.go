@@ -6,7 +6,6 @@ import (
 	"raftboard/fsm/attempts"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 )
 
@@ -115,7 +114,7 @@ func requeue(x *state.Txn, l *boardpb.Lease, note string, rounds *boardpb.Rounds
 	case free: // the item is delayed
 		next.FreeTMs = 0
 		ev.Reason = Because("delay ended early", note)
-		next.Retries = retryfor.AfterCutPause(l, x.T())
+		next.Retries = attempts.AfterCutPause(l, x.T())
 	case done:
 		next.State = free
 		next.EndedBy = boardpb.EndedBy_ENDED_BY_REOPENED

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/attempts"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 	"raftboard/internal/testing/planted"
 )
@@ -128,7 +128,7 @@ func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *board
 
 // DelayItem delays a free item for ms from now on, or ends its delay if ms is 0. l must be a copy of the item's record.
 func DelayItem(x *state.Txn, l *boardpb.Lease, ms int64) {
-	l.Retries = retryfor.AfterCutPause(l, x.T())
+	l.Retries = attempts.AfterCutPause(l, x.T())
 	// If the item's job is suspended in a wait, the end of the delay (FreeTMs) is that wait's timeout. An ms of 0 must end the wait
 	// too. So a wait that had no timeout gets one that is due at once.
 	needsTimeout := l.Wait != "" && l.FreeTMs == 0

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/stall"
 	"raftboard/fsm/state"
+	"raftboard/fsm/triggerinfo"
 )
 
 // A trigger posts an item whenever something happens to the keys of a pattern. This file describes and checks the
@@ -109,7 +109,7 @@ func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
 	return firstBad(checkTriggerName(o.Name), r)
 }
 
-func isStallTime(ms int64) bool { return stall.GrainMs <= ms && ms <= state.MaxDelayMs }
+func isStallTime(ms int64) bool { return triggerinfo.StallGrainMs <= ms && ms <= state.MaxDelayMs }
 
 // CheckTrigger refuses a trigger that could never fire, or whose items the caller may not post.
 func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {

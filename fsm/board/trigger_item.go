@@ -1,11 +1,10 @@
 package board
 
 import (
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/fsm/triggercause"
 )
 
 // A triggered item's job may write something that fires another trigger, and so on without end. To stop that, each item
@@ -87,7 +86,7 @@ func inheritDepth(x *state.Txn, l *boardpb.Lease) {
 func originOfReview(x *state.Txn, l *boardpb.Lease) state.Origin {
 	for _, walk := range x.WaitersOf(l) {
 		for key := walk.Next(); key != "" && walk.Link == lineage.Trigger && !x.Budget().Overdrawn(); key = walk.Next() {
-			x.Budget().Spend(budget.Read)
+			x.Budget().Spend(limits.ReadWork)
 			if review := x.Lease(key); review.GetLineage().GetCauseGeneration() == l.Generation && wasFinishedByCaller(x, review) {
 				return x.OriginOf(key)
 			}
@@ -114,7 +113,7 @@ func deletedCause(x *state.Txn, origin state.Origin) string {
 	if origin.Cause == "" || !x.AtLevel(state.Level5) {
 		return ""
 	}
-	if cause, _ := state.ParseRef(origin.Cause); cause.Kind == state.RefKey && triggercause.WasDeleted(x.Key(cause.Key), x.Space(cause.Key), cause.Number) {
+	if cause, _ := state.ParseRef(origin.Cause); cause.Kind == state.RefKey && CauseWasDeleted(x.Key(cause.Key), x.Space(cause.Key), cause.Number) {
 		return refOf(cause.Key, cause.Number)
 	}
 	return ""

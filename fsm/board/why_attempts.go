@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
 	"raftboard/internal/hint"
 )
@@ -40,7 +40,7 @@ func whyAttempts(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 
 // quotedFailure puts the line that stands for a failure first, because a narrow table cuts off the rest.
 func quotedFailure(reason string) string {
-	if line := reasons.Line(reason); line != reason {
+	if line := attemptinfo.ReasonLine(reason); line != reason {
 		return quoted(line) + "; in full" + quoted(reason)
 	}
 	return quoted(reason)

@@ -7,7 +7,6 @@ import (
 	"raftboard/fsm/attempts"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/retryfor"
 	"raftboard/fsm/state"
 	"raftboard/internal/hint"
 )
@@ -66,7 +65,7 @@ func whyNotTaken(crew *attempts.Crew, w *boardpb.Loop, l *boardpb.Lease) WhyRow 
 	case h.Draining:
 	case h.RestsMs > 0:
 		return WhyRow{What: "resting", EndsIn: h.RestsMs, About: "rests, as one of its jobs has asked"}
-	case retryfor.Ms(w) > 0 && !wait.KeepsOutput:
+	case attempts.RetryForMs(w) > 0 && !wait.KeepsOutput:
 		return whyNotRetried(crew.Board, w, l, h)
 	case h.BacksOff:
 		about := fmt.Sprintf("backs off after %d failures in a row", h.Streak.Failures)

@@ -3,8 +3,8 @@ package board
 import (
 	"slices"
 
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/attempts"
-	"raftboard/fsm/counts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -12,7 +12,7 @@ import (
 // constant: the operation report, with which a worker sends the output, progress and counts of its jobs. It lacks the flag
 // `says`, which would show the whole message to the operator's hooks, because a node shows them each attempt separately.
 var reportOp = newOp(operation[*boardpb.Report]{level: state.Level4, role: writers, surface: leaseSurface, reach: noKeys[*boardpb.Report],
-	usesLevel6: counts.AnyRising, check: checkReport, apply: report})
+	usesLevel6: attemptinfo.AnyRisingCount, check: checkReport, apply: report})
 
 func checkReport(o *boardpb.Report) *boardpb.Result {
 	bytes := 0

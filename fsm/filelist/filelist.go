@@ -3,7 +3,6 @@ package filelist
 import (
 	"slices"
 
-	"raftboard/fsm/attachname"
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
@@ -40,12 +39,12 @@ func Check(files []*boardpb.Attachment) (why string) {
 	}
 	names := make([]string, len(files))
 	for i, a := range files {
-		if !attachname.IsHex(a.GetSha256(), attachname.HashDigits) || a.Size > limits.MaxAttachmentBytes {
+		if !IsHex(a.GetSha256(), HashDigits) || a.Size > limits.MaxAttachmentBytes {
 			return "each file needs the size and the sha256 that its upload gave"
 		}
 		names[i] = a.Name
 	}
-	if err := attachname.CheckAll(names); err != nil {
+	if err := CheckNames(names); err != nil {
 		return err.Error()
 	}
 	return ""

@@ -1,5 +1,7 @@
 // Package insight answers the reads that explain a queue to a person: previews of values, failures by reason,
 // the graph around an item, the workers, a time series, the time that is left, and who is there.
+// It also gives an item's logs and counts, and the sums of a run, which is either a group of keys (runs.go) or a job with
+// its descendants (tree.go).
 //
 // Everything here is derived from a published board and changes nothing, so it needs no feature level.
 // Dashboards poll these reads. Each answer is bounded, and each walk uses an index or stops at its time window.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
 )
 
@@ -77,7 +77,7 @@ func InGroup(id string) (func(*boardpb.Lease) bool, *boardpb.Result) {
 	if err != nil || id != groupID(want) {
 		return nil, badField("failure", "give the id of a group of failures, which has 16 hexadecimal digits")
 	}
-	var t reasons.Template
+	var t attemptinfo.ReasonTemplate
 	return func(l *boardpb.Lease) bool {
 		f, failed := lastFailure(l)
 		if failed {
@@ -93,7 +93,7 @@ func GroupOf(l *boardpb.Lease) string {
 	if !failed {
 		return ""
 	}
-	var t reasons.Template
+	var t attemptinfo.ReasonTemplate
 	t.Fill(f.reason, l.Key)
 	return groupID(t.ID())
 }
@@ -120,7 +120,7 @@ func FailuresOf(b *state.Board, pattern string, limit uint32) (Failures, *boardp
 		return cmp.Or(cmp.Compare(groups[b].Count, groups[a].Count), cmp.Compare(a, b))
 	})
 	out.Others = out.Total
-	var t reasons.Template
+	var t attemptinfo.ReasonTemplate
 	for _, id := range ids[:min(len(ids), bounded(limit, groupsDefault, groupsMax))] {
 		g := groups[id]
 		t.Fill(g.ExampleReason, g.ExampleKey)
@@ -134,7 +134,7 @@ func FailuresOf(b *state.Board, pattern string, limit uint32) (Failures, *boardp
 // countFailures adds the failed items to their groups. If an item needs a new group and there are groupsTracked already, it
 // calls whenFull instead, and exact is false.
 func (s selection) countFailures(groups map[uint64]*FailureGroup, whenFull func(map[uint64]*FailureGroup)) (out Failures, exact bool) {
-	var t reasons.Template
+	var t attemptinfo.ReasonTemplate
 	exact = true
 	s.b.TriedItems(s.prefix, s.matching(func(l *boardpb.Lease) {
 		f, failed := lastFailure(l)

@@ -4,10 +4,10 @@ import (
 	"encoding/json"
 	"strings"
 
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/board"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/reasons"
 	"raftboard/internal/lazyregexp"
 )
 
@@ -56,7 +56,7 @@ func ErrorPreview(l *boardpb.Lease) Preview {
 
 // reasonPreview is the line that stands for a reason, or the end of that line.
 func reasonPreview(reason string) Preview {
-	line := reasons.Line(reason)
+	line := attemptinfo.ReasonLine(reason)
 	text := strings.ToValidUTF8(line[max(0, len(line)-previewBytes):], "")
 	return Preview{Text: text, Bytes: uint64(len(reason)), Truncated: len(text) < len(strings.TrimSpace(reason))}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/attachname"
 	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 )
@@ -165,7 +164,7 @@ func (b *Board) Attachments() iter.Seq2[string, *boardpb.Attachment] {
 		firing := func(f *boardpb.Firing) bool { return yieldFiles(f.Ref, f.Attachments) }
 		review := func(v *boardpb.ItemReview) bool {
 			return yieldFiles(v.Key, offeredFiles(v)) && yieldFiles(v.Key, v.CarriedFiles) &&
-				yieldFiles(v.Key+attachname.Failed, v.Failed.GetAttachments())
+				yieldFiles(v.Key+filelist.Failed, v.Failed.GetAttachments())
 		}
 		edit := func(f *boardpb.FollowUp) bool {
 			return yieldFiles(f.Command.GetEditItems().GetItems().GetFrom(), editedFiles(f))

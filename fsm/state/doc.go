@@ -32,8 +32,8 @@
 //   - Snapshots, restores and forks copy whole boards: export.go, load.go, restore.go, fork.go.
 //   - Feature levels decide what is stored: level.go.
 //
-// What needs none of this package's private names is under fsm/internal, where a release does not freeze it: the
-// containers (ordered), newer limits (limits), and functions of one list of files (filelist). Those of one lease are in fsm/leaseinfo.
+// What needs none of this package's private names has a package of its own: the containers (ordered), newer limits
+// (limits), and the functions of one lease (leaseinfo) or of one list of files (filelist).
 //
 // # Tests
 //

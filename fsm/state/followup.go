@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/filelist"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -86,10 +86,10 @@ func (x *Txn) commitFollowUps(at uint64) {
 }
 
 // Budget is the work budget of the current log entry: how much work it may still do.
-func (s *State) Budget() *budget.Entry { return &s.budget }
+func (s *State) Budget() *limits.Budget { return &s.budget }
 
 // Budget is State.Budget.
-func (x *Txn) Budget() *budget.Entry { return &x.s.budget }
+func (x *Txn) Budget() *limits.Budget { return &x.s.budget }
 
 // Unsettled tells whether the board has follow-ups, or gets one from this Txn.
 func (x *Txn) Unsettled() bool { return x.LeavesFollowUps() || x.s.Unsettled(x.b.name) }
@@ -135,13 +135,13 @@ func (x *Txn) followUp(kind boardpb.FollowUp_Kind, key string) *boardpb.FollowUp
 }
 
 func (x *Txn) putFollowUp(f *boardpb.FollowUp) {
-	x.s.budget.Spend(3 * budget.Read)
+	x.s.budget.Spend(3 * limits.ReadWork)
 	f.Key = strings.Clone(f.Key) // clone, or the key would keep its whole source record in memory
 	followUpTable.put(x, idOfFollowUp(f), f, false)
 }
 
 func (x *Txn) endFollowUp(f *boardpb.FollowUp) {
-	x.s.budget.Spend(budget.Read)
+	x.s.budget.Spend(limits.ReadWork)
 	followUpTable.put(x, idOfFollowUp(f), nil, true)
 }
 
@@ -261,7 +261,7 @@ func (x *Txn) walkKeys(pairs pairIndex, head, from string, each func(key string)
 	prefix := head + "\x00"
 	pairs.Ascend(prefix+from, func(pair string) bool {
 		key, found := strings.CutPrefix(pair, prefix)
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		if found && !each(key) {
 			next = key
 		}
@@ -272,7 +272,7 @@ func (x *Txn) walkKeys(pairs pairIndex, head, from string, each func(key string)
 
 // changePrice is how much of the work budget it costs to store an item, including its lists Needs and After.
 func changePrice(l *boardpb.Lease) int {
-	return budget.Change + len(l.GetNeeds()) + 3*budget.Read*len(l.GetAfter())
+	return limits.ChangeWork + len(l.GetNeeds()) + 3*limits.ReadWork*len(l.GetAfter())
 }
 
 // affords tells whether this commit can change all the items that visit yields. atLeast is a lower bound on their number. If
@@ -280,13 +280,13 @@ func changePrice(l *boardpb.Lease) int {
 // changes to a follow-up.
 func (x *Txn) affords(atLeast int, visit func(each func(*boardpb.Lease) bool)) bool {
 	left := x.s.budget.Left()
-	if x.steering || atLeast*budget.Change > left {
+	if x.steering || atLeast*limits.ChangeWork > left {
 		return false
 	}
 	var price, readingPrice int
 	visit(func(l *boardpb.Lease) bool {
 		price += changePrice(l)
-		readingPrice += budget.Read
+		readingPrice += limits.ReadWork
 		return price <= left
 	})
 	if price > left {

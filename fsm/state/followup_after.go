@@ -3,7 +3,7 @@ package state
 import (
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -43,7 +43,7 @@ func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*a
 			at.newest().now.readLease(l)
 		}
 		unread = false
-		x.s.budget.Spend(budget.Read / 2)
+		x.s.budget.Spend(limits.ReadWork / 2)
 		if g.partial && x.b.space(l.Key) != nil {
 			g.count(&g.counts, l, +1)
 		}
@@ -59,7 +59,7 @@ func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*a
 		at, unread = r, true
 		x.s.meter.spend(1)
 		work := match(key, count)
-		x.s.budget.Spend(budget.Key * (1 + work))
+		x.s.budget.Spend(limits.KeyWork * (1 + work))
 		return true
 	})
 	return next
@@ -81,7 +81,7 @@ func (x *Txn) countGroups(advancing []*boardpb.FollowUp) {
 			together = append(together, f)
 		}
 	}
-	x.s.budget.Spend(budget.Read * len(advancing))
+	x.s.budget.Spend(limits.ReadWork * len(advancing))
 	if len(together) == 0 {
 		return
 	}

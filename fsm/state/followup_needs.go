@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -46,7 +46,7 @@ func (x *Txn) postponesUnmet(l *boardpb.Lease) bool {
 // advanceUnmet corrects the dependents in the first range of f.Edges, as many as this commit can change.
 func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 	need, edges := x.Lease(f.Key), slices.Clone(f.Edges)
-	x.s.budget.Spend(budget.Read)
+	x.s.budget.Spend(limits.ReadWork)
 	if len(edges) > 0 {
 		inRange := func(key string) bool { return key != "" && (len(edges) == 1 || key < edges[1]) }
 		// The range's start moves on to the first dependent that was not corrected, or becomes "" if no dependent is left.
@@ -74,7 +74,7 @@ func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 // afford to update them, it leaves them to a follow-up and returns true. A cancel, retry or edit (x.steering) never postpones
 // this, because it has already counted these updates against its own limit.
 func (x *Txn) postponesUnlink(old *boardpb.Lease) bool {
-	if x.steering || len(old.Needs)*budget.Change <= x.s.budget.Left() || x.followUp(unlinkLeft, old.Key) != nil {
+	if x.steering || len(old.Needs)*limits.ChangeWork <= x.s.budget.Left() || x.followUp(unlinkLeft, old.Key) != nil {
 		return false
 	}
 	x.putFollowUp(&boardpb.FollowUp{Kind: unlinkLeft, Key: old.Key, Needs: old.Needs, PostedPos: needsPos(old)})
@@ -82,7 +82,7 @@ func (x *Txn) postponesUnlink(old *boardpb.Lease) bool {
 }
 
 func (x *Txn) advanceUnlink(f *boardpb.FollowUp, changed *leaseEdits) {
-	x.s.budget.Spend(budget.Key * len(f.Needs))
+	x.s.budget.Spend(limits.KeyWork * len(f.Needs))
 	for _, key := range f.Needs {
 		if need := changed.of(key); postedBefore(need, f.PostedPos) {
 			need.Dependents--

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -185,7 +185,7 @@ func (x *Txn) noteRemoval(l *boardpb.Lease) {
 		// The commit will walk the refs that the result was made from. That work is charged now, so that a purge stops within its
 		// work budget.
 		if l.ResultRef != "" && hasLineage(l) {
-			x.s.budget.Spend(5 * budget.Read * len(x.b.ancestryOf(keyRef(splitRef(l.ResultRef))).GetRefs()))
+			x.s.budget.Spend(5 * limits.ReadWork * len(x.b.ancestryOf(keyRef(splitRef(l.ResultRef))).GetRefs()))
 		}
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -59,7 +59,7 @@ func keyRef(key string, version uint64) string { return Ref{RefKey, key, version
 func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool) {
 	v := &boardpb.Ancestry{Ref: keyRef(splitRef(resultRef)), Incomplete: lostInputs, Rev: x.Rev()}
 	add := func(item *boardpb.Lease) {
-		x.s.budget.Spend(3 * budget.Read)
+		x.s.budget.Spend(3 * limits.ReadWork)
 		if wasLeftOut(item, l) {
 			return
 		}
@@ -153,7 +153,7 @@ func (x *Txn) listInputs(g *afterGroup, room *int, each func(*boardpb.Lease)) bo
 		}
 		return left > 0 && scanned < maxListingScan && strings.HasPrefix(key, g.pattern.Prefix())
 	})
-	x.s.budget.Spend(budget.Key * scanned)
+	x.s.budget.Spend(limits.KeyWork * scanned)
 	return left <= 0
 }
 
@@ -177,7 +177,7 @@ func (x *Txn) storeAncestry(at uint64, ref string, v *boardpb.Ancestry) {
 		sum := x.s.enc.ancestry(b.name, v)
 		x.account(ancestryTable.on(b).put(at, ref, v, sum), sum)
 	}
-	x.s.budget.Spend(budget.Change/2 + 2*budget.Read*(len(old.GetRefs())+len(v.GetRefs())))
+	x.s.budget.Spend(limits.ChangeWork/2 + 2*limits.ReadWork*(len(old.GetRefs())+len(v.GetRefs())))
 	b.unpublished |= 1 << ancestryTable.position
 	b.indexAncestry(old, -1)
 	b.indexAncestry(v, +1)

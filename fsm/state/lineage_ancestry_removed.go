@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -114,7 +114,7 @@ func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boar
 			v.Incomplete = true
 		}
 	}
-	x.s.budget.Spend(budget.Read * len(todo))
+	x.s.budget.Spend(limits.ReadWork * len(todo))
 	return v
 }
 
@@ -150,7 +150,7 @@ func (x *Txn) handOverInvalidations(l *boardpb.Lease, entry string) {
 	var invalid []string
 	todo := []string{keyRef(splitRef(l.ResultRef))} // l's result, and then whatever it rests on
 	for i := 0; i < min(len(todo), maxInherited); i++ {
-		x.s.budget.Spend(2 * budget.Read)
+		x.s.budget.Spend(2 * limits.ReadWork)
 		if x.Invalidation(todo[i]) != nil {
 			invalid = append(invalid, strings.Clone(todo[i]))
 		} else if len(todo) < maxInherited {
@@ -161,12 +161,12 @@ func (x *Txn) handOverInvalidations(l *boardpb.Lease, entry string) {
 		v, _ := lookup(x, ancestryTable, ref)
 		// This concerns only results that were made after l was done, and that list no invalidated record yet.
 		if len(invalid) > 0 && v.Rev > lineage.StatusRev(l) && !slices.ContainsFunc(v.Refs, func(ref string) bool { return x.Invalidation(ref) != nil }) {
-			x.s.budget.Spend(budget.Change + 4*budget.Read*len(v.Refs))
+			x.s.budget.Spend(limits.ChangeWork + 4*limits.ReadWork*len(v.Refs))
 			v = proto.CloneOf(v)
 			v.Refs = append(v.Refs, invalid[0]) // one is enough for the flag
 			ancestryTable.put(x, v.Ref, v, false)
 		}
-		x.s.budget.Spend(budget.Key * (1 + len(v.Refs)))
+		x.s.budget.Spend(limits.KeyWork * (1 + len(v.Refs)))
 		return len(invalid) > 0 && !x.s.budget.Overdrawn()
 	})
 }

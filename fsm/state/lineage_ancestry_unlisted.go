@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -43,7 +43,7 @@ func (x *Txn) handOverToParent(a *boardpb.Awaited) {
 func (x *Txn) keptSourcesOf(resultRef string) (kept []string) {
 	todo := []string{"kv:" + resultRef}
 	for i := 0; i < min(len(todo), maxInherited) && resultRef != ""; i++ {
-		x.s.budget.Spend(2 * budget.Read)
+		x.s.budget.Spend(2 * limits.ReadWork)
 		switch ref := todo[i]; {
 		case i > 0 && x.b.keeps(ref):
 			kept = append(kept, strings.Clone(ref))
@@ -55,7 +55,7 @@ func (x *Txn) keptSourcesOf(resultRef string) (kept []string) {
 }
 
 func (x *Txn) addSources(v *boardpb.Ancestry, sources []string) {
-	x.s.budget.Spend(budget.Key * (1 + len(sources)*len(v.Refs)/64))
+	x.s.budget.Spend(limits.KeyWork * (1 + len(sources)*len(v.Refs)/64))
 	refs := slices.Clip(v.Refs)
 	for _, ref := range sources {
 		if len(refs) < 2*maxListedInputs && !slices.Contains(refs, ref) {
@@ -63,7 +63,7 @@ func (x *Txn) addSources(v *boardpb.Ancestry, sources []string) {
 		}
 	}
 	if len(refs) > len(v.Refs) {
-		x.s.budget.Spend(budget.Change + budget.Read*len(refs))
+		x.s.budget.Spend(limits.ChangeWork + limits.ReadWork*len(refs))
 		v = proto.CloneOf(v)
 		v.Refs = refs
 		ancestryTable.put(x, v.Ref, v, false)

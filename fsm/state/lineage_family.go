@@ -1,8 +1,8 @@
 package state
 
 import (
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -112,7 +112,7 @@ func (x *Txn) DescendsFrom(l, ancestor *boardpb.Lease) bool {
 	top := linkTo(ancestor)
 	// Only a forged file has links in a circle. The count ends the climb even then.
 	for left := x.b.families().Len(); l != nil && left >= 0; left-- {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		if l.Key == ancestor.Key || parentLinkOf(l).leadsTo(top) {
 			return true
 		}
@@ -239,7 +239,7 @@ func (x *Txn) handUp(f *boardpb.FollowUp) {
 		move(ch.v)
 	}
 	x.eachLinked(gone, "", func(key string) bool {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		return move(x.Lease(key))
 	})
 	x.keepFollowUp(&boardpb.FollowUp{Kind: handUpLeft, Key: f.Key, PostedPos: f.PostedPos, ParentSum: f.ParentSum, ParentPos: f.ParentPos}, room.isUsedUp)

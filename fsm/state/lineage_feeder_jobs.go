@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -80,7 +80,7 @@ func (x *Txn) eachFeedingJob(follower *boardpb.Lease, class string, each func(ke
 		p, _ := ParsePattern(entry)
 		folder := folderOf(p.Prefix())
 		headsUnder(index, folder, func(listed string) {
-			x.s.budget.Spend(budget.Read)
+			x.s.budget.Spend(limits.ReadWork)
 			if other, _ := ParsePattern(listed); other.Overlaps(p) {
 				visit(listed)
 			}
@@ -107,7 +107,7 @@ func (x *Txn) hasFeedingJob(follower *boardpb.Lease) (found bool) {
 // post. An earlier cancel concerns an earlier run.
 func (x *Txn) lacksStoppedJob(follower *boardpb.Lease) (found bool) {
 	x.eachFeedingJob(follower, feederStopped, func(key string) bool {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		job := x.Lease(key)
 		found = !job.GetCancelled() || lineage.StatusRev(job) > x.HeaderAt(follower.Key, follower.PostedVersion).GetRev()
 		return !found
@@ -190,7 +190,7 @@ func (x *Txn) inheritFeeds(l, origin *boardpb.Lease) bool {
 // recheckFed makes the followers of some patterns of Feeds search for a feeder.
 func (x *Txn) recheckFed(entries []string) {
 	recheck := func(entry string) {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		if strings.Contains(entry, "*") && x.b.followers.has(entry) {
 			x.recheckFeedersOf(entry)
 		}
@@ -227,7 +227,7 @@ func (x *Txn) followFeedingJobs(old, l *boardpb.Lease) {
 	if mayCloseCircle && !x.soughtCircles && x.mayBeWaitedFor(l) {
 		x.soughtCircles = true
 		x.b.lineage.feeders.heads(func(feeder string) {
-			x.s.budget.Spend(budget.Read)
+			x.s.budget.Spend(limits.ReadWork)
 			if len(x.Lease(feeder).GetLineage().GetFeeds()) > 0 {
 				searchAgain(feeder)
 			}
@@ -256,7 +256,7 @@ func (x *Txn) mayBeWaitedFor(l *boardpb.Lease) (found bool) {
 // a trigger's feeder too: the usual rule for those holds.
 func (s *feederSearch) feedingJob() (found string) {
 	s.x.eachFeedingJob(s.follower, feederRuns, func(key string) bool {
-		s.x.s.budget.Spend(budget.Read)
+		s.x.s.budget.Spend(limits.ReadWork)
 		job := s.x.Lease(key)
 		if s.mayWaitForFollower(job) || s.x.DescendsFrom(s.follower, job) {
 			return true

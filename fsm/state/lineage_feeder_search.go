@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -17,7 +17,7 @@ import (
 
 // maxStuckWork bounds the work of finding out whether a blocked feeder is stuck. Beyond that bound, the follower waits for the
 // feeder. If the feeder is stuck after all, reads report the follower as stuck.
-const maxStuckWork = budget.PerEntry / 2
+const maxStuckWork = limits.WorkPerEntry / 2
 
 // aboveAllKeys sorts after every key, so a prefix plus aboveAllKeys sorts after all keys with that prefix.
 const aboveAllKeys = "\x7f"
@@ -63,7 +63,7 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	fed := widestPatterns(follower.After)
 	triggers := x.b.triggers.awaited
 	s := feederSearch{x: x, follower: follower, patterns: feederPatterns(slices.Clone(triggers), fed), passedOver: f.PassedOver, inVain: map[obstacle]bool{}}
-	x.s.budget.Spend(changePrice(follower) + budget.Key*len(triggers)*(len(fed)+len(s.patterns)))
+	x.s.budget.Spend(changePrice(follower) + limits.KeyWork*len(triggers)*(len(fed)+len(s.patterns)))
 	var found, next string // the feeder, and the key at which a later commit goes on
 	// Items that a trigger has yet to post count as a feeder too. The pattern of their keys stands for them.
 	eachOwed(&x.b.lineage.owed.byKey, triggers, func(prefix string, _ uint64) {
@@ -148,12 +148,12 @@ func (s *feederSearch) scan(from string) (found, next string) {
 			}
 			// The cache s.inVain is lost when this commit ends. So even with the budget spent, the scan goes on until it has seen
 			// enough keys to be worth the work that filled the cache.
-			if s.scanned > s.stuckWork/budget.Read && s.x.s.budget.Spent() {
+			if s.scanned > s.stuckWork/limits.ReadWork && s.x.s.budget.Spent() {
 				next = key
 				return false
 			}
 			s.scanned++
-			s.x.s.budget.Spend(budget.Key * len(s.patterns))
+			s.x.s.budget.Spend(limits.KeyWork * len(s.patterns))
 			workBefore := s.stuckWork
 			if s.mustAwait(key, r.newest().now) {
 				// The answer is in doubt if the check for being stuck ran out of work, and earlier feeders had used a part of
@@ -178,7 +178,7 @@ func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 	if hasEnded || key == s.follower.Key || !s.feedsTrigger(key) {
 		return false
 	}
-	s.x.s.budget.Spend(2 * budget.Read)
+	s.x.s.budget.Spend(2 * limits.ReadWork)
 	l := stored.lease()
 	// A peer comes after the same pattern as the follower, and matches that pattern itself. The follower does not wait for peers.
 	isPeer := false
@@ -249,7 +249,7 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
 		return l.GetState() == boardpb.LeaseState_LEASE_STATE_PARKED && !o.viaFeeder
 	}
-	s.spend(budget.Read * (1 + len(l.Needs) + len(l.After)))
+	s.spend(limits.ReadWork * (1 + len(l.Needs) + len(l.After)))
 	// The item is blocked. It waits in vain if its job waits for the follower, if one of its patterns has no item and none is to
 	// come, or if one of its sources or its own feeder waits in vain.
 	if l.Wait != "" {
@@ -276,7 +276,7 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 }
 
 // maxWaiters bounds the search for the items that wait for a follower.
-const maxWaiters = maxStuckWork / (2 * budget.Read)
+const maxWaiters = maxStuckWork / (2 * limits.ReadWork)
 
 // mayWaitForFollower tells whether an item waits for the follower, directly or not. If too many do, any item that waits may, because
 // a wrong no would leave both waiting for ever.
@@ -299,7 +299,7 @@ func (s *feederSearch) findWaiters() {
 	s.waiters = map[string]bool{}
 	todo := []*boardpb.Lease{s.follower}
 	visit := func(w *boardpb.Lease) bool {
-		s.x.s.budget.Spend(2 * budget.Read)
+		s.x.s.budget.Spend(2 * limits.ReadWork)
 		if s.waitersSeen++; w.Pending() && !s.waiters[w.Key] {
 			s.waiters[w.Key], todo = true, append(todo, w)
 		}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -199,12 +199,12 @@ func (x *Txn) recheckFeedersOf(entry string) {
 // patternsPostedInto visits the heads of an index of followers that a trigger with this prefix can post into.
 func (x *Txn) patternsPostedInto(followers *stringSet, prefix string, each func(entry string)) {
 	visit := func(entry string) {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		if p, _ := ParsePattern(entry); !p.Literal() && postsInto(prefix, p) {
 			each(entry)
 		}
 	}
-	x.s.budget.Spend(budget.Key * len(prefix))
+	x.s.budget.Spend(limits.KeyWork * len(prefix))
 	// A pattern that matches the trigger's keys either has its first star within the prefix or right behind it, or goes on
 	// with a digit.
 	for n := range len(prefix) + 1 {
@@ -228,7 +228,7 @@ func (x *Txn) recheckOwed(f *boardpb.Firing) {
 			// RecheckFeeders uses an index that lacks the followers which this Txn has posted. They are handled here, once for
 			// each Txn.
 			for _, ch := range leaseTable.staged(x).list {
-				x.s.budget.Spend(budget.Key)
+				x.s.budget.Spend(limits.KeyWork)
 				if len(x.newlyOwed) == 1 && len(activeAfter(ch.v)) > 0 {
 					x.seekFeeder(ch.key)
 				}

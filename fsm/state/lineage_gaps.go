@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -73,7 +73,7 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 	patterns := widestPatterns(l.After)
 	var counted map[string]bool // a key may be among both the needs and the after
 	for source := range lineage.Sources(l) {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		outdated, doubtful := false, false
 		switch {
 		case source.Link == lineage.Trigger:

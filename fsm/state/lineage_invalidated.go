@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -150,7 +150,7 @@ func (x *Txn) withCitedMark(l *boardpb.Lease, resultRef string) *boardpb.Lease {
 	isCause := func(ref string) bool { return ref == x.OriginOf(l.Key).Cause }
 	todo := slices.DeleteFunc(slices.Clone(x.HeaderAt(splitRef(resultRef)).GetCites()), isCause)
 	for i := 0; i < min(len(todo), maxInherited); i++ {
-		x.s.budget.Spend(2 * budget.Read)
+		x.s.budget.Spend(2 * limits.ReadWork)
 		if v := x.Invalidation(todo[i]); v != nil && v.TMs > l.AcquiredTMs && v.Author != l.Owner {
 			x.spoilSteps(l.Key)
 			l = x.CloneLease(l)

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -30,7 +30,7 @@ func (x *Txn) triggersBehind(key string) (prefixes []string) {
 		next = nil
 		for _, t := range reached {
 			prefixes = append(prefixes, t.Post)
-			x.s.budget.Spend(budget.Key * len(later))
+			x.s.budget.Spend(limits.KeyWork * len(later))
 			later = slices.DeleteFunc(later, func(other *boardpb.Trigger) bool {
 				on, _ := ParsePattern(other.On)
 				follows := other.Event == onDone && postsInto(t.Post, on)
@@ -51,7 +51,7 @@ func (x *Txn) followedPatterns(l *boardpb.Lease, prefixes []string) (entries []s
 		if index.Len() == 0 {
 			continue
 		}
-		x.s.budget.Spend(budget.Read * patternsCovering(index, l, add))
+		x.s.budget.Spend(limits.ReadWork * patternsCovering(index, l, add))
 		for _, prefix := range prefixes {
 			x.patternsPostedInto(index, prefix, add)
 		}
@@ -90,7 +90,7 @@ func (x *Txn) lastChildFeeding(job, posted *boardpb.Lease, entry string, before 
 	patterns := append(feederPatterns(slices.Clone(x.b.triggers.awaited), []Pattern{p}), p)
 	prefix := childrenEntries(leaseinfo.ParentSum(job.Key))
 	x.b.families().Descend(entryByParent(linkTo(job), before-1), func(at, key string) bool {
-		x.s.budget.Spend(budget.Key * len(patterns))
+		x.s.budget.Spend(limits.KeyWork * len(patterns))
 		if !strings.HasPrefix(at, prefix) {
 			return false
 		}
@@ -147,7 +147,7 @@ func (x *Txn) hasWaitedForResultOf(job, item *boardpb.Lease) (found bool) {
 		x.eachAnswerWith(job.Key, todo[0].Key, func(*boardpb.JobWait, *boardpb.Awaited) { found = true })
 		for _, users := range x.WaitersOf(todo[0]) {
 			for key := users.Next(); key != "" && len(seen) < maxUsersOfSum; key = users.Next() {
-				x.s.budget.Spend(budget.Change)
+				x.s.budget.Spend(limits.ChangeWork)
 				if user := x.Lease(key); !seen[key] && isDone(user) {
 					todo = append(todo, user)
 				}

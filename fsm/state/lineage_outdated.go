@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -108,7 +108,7 @@ func (x *Txn) outdateFiring(f *boardpb.Firing) {
 	f = proto.CloneOf(f)
 	f.Lineage.Gaps = &boardpb.InputGaps{OutdatedBy: f.Lineage.CauseItem, DoubtfulSource: f.Lineage.Gaps.GetDoubtfulSource()}
 	f.Lineage.OutdatedRev = x.changeRev()
-	x.s.budget.Spend(firingMemory(f) / budget.Read)
+	x.s.budget.Spend(firingMemory(f) / limits.ReadWork)
 	x.PutFiring(f)
 }
 
@@ -164,7 +164,7 @@ func (x *Txn) handDownCause(l *boardpb.Lease) {
 		v.CauseItem, v.CauseGeneration = l.Lineage.CauseItem, l.Lineage.CauseGeneration
 	}
 	change := func(user *boardpb.Lease) {
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		if user.GetLineage().GetCauseItem() == l.Key && user.Lineage.CauseGeneration == l.Generation {
 			x.s.budget.Spend(changePrice(user))
 			user = CloneLease(user)
@@ -193,7 +193,7 @@ func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 
 // advancePasses takes a follow-up through the users of source in some indexes, as far as this commit can.
 func (x *Txn) advancePasses(f *boardpb.FollowUp, source string, passes []userPass) {
-	x.s.budget.Spend(budget.Change)
+	x.s.budget.Spend(limits.ChangeWork)
 	from := f.From // the user at which the pass goes on; "" after a pass that has reached its end
 	taken := 0
 	for pass := f.Pass; pass < uint32(len(passes)); pass++ {
@@ -202,7 +202,7 @@ func (x *Txn) advancePasses(f *boardpb.FollowUp, source string, passes []userPas
 				return false
 			}
 			taken++
-			x.s.budget.Spend(2 * budget.Read)
+			x.s.budget.Spend(2 * limits.ReadWork)
 			passes[pass].visit(key)
 			return true
 		})

@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -98,7 +98,7 @@ func (x *Txn) trimRuns() {
 	}
 	x.b.lineage.runs.unused.Scan(func(at string) bool {
 		if _, entry := splitRevKey(at); runsTable.staged(x).lookup(entry) == nil {
-			x.s.budget.Spend(budget.Change)
+			x.s.budget.Spend(limits.ChangeWork)
 			const drop = true
 			runsTable.put(x, entry, nil, drop)
 		}
@@ -123,7 +123,7 @@ func (x *Txn) runs(entry string) *boardpb.PatternRuns {
 			first.PerhapsGone += g.Count - g.Unfinished
 		}
 	}
-	x.s.budget.Spend(budget.Change + budget.Read*len(removed.GetGroups()))
+	x.s.budget.Spend(limits.ChangeWork + limits.ReadWork*len(removed.GetGroups()))
 	v := &boardpb.PatternRuns{Pattern: strings.Clone(entry), Runs: []*boardpb.PatternRun{first}, Rev: x.Head()}
 	runsTable.put(x, v.Pattern, v, false)
 	return v
@@ -133,7 +133,7 @@ func (x *Txn) runs(entry string) *boardpb.PatternRuns {
 func (x *Txn) editRuns(entry string) *boardpb.PatternRuns {
 	v := x.runs(entry)
 	if runsTable.staged(x).lookup(entry) == nil {
-		x.s.budget.Spend(budget.Change + budget.Read*len(v.Runs))
+		x.s.budget.Spend(limits.ChangeWork + limits.ReadWork*len(v.Runs))
 		v = proto.CloneOf(v)
 		runsTable.put(x, v.Pattern, v, false)
 	}
@@ -197,9 +197,9 @@ func (x *Txn) hasEarlierItems(p Pattern, index int) bool {
 	}
 	run, found := x.runs(p.text).Runs[index], aboveAllKeys
 	leaseTable.on(x.b).index.Ascend(max(p.Prefix(), run.EarlierFrom), func(key string, r *Record[storedLease]) bool {
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		if r.newest().now.Rev <= run.AfterRev && p.Match(key) {
-			x.s.budget.Spend(budget.Read)
+			x.s.budget.Spend(limits.ReadWork)
 			if l := x.Lease(key); Covers(p, l) && lineage.StandingOf(l) == lineage.Good && !x.lostResult(l) {
 				found = strings.Clone(key)
 			}
@@ -223,7 +223,7 @@ func (x *Txn) lostSincePosted(follower *boardpb.Lease, entry string) bool {
 func (x *Txn) eachRunsOf(l *boardpb.Lease, each func(entry string)) {
 	entries := make([]string, 0, 4)
 	x.b.lineage.runs.patterns.matching(l.Key, func(p Pattern) {
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		if Covers(p, l) {
 			entries = append(entries, p.text)
 		}

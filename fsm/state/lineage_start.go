@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -134,7 +134,7 @@ func (x *Txn) judgeSources(l *boardpb.Lease) (r ruling) {
 		return r
 	}
 	for source := range lineage.Sources(l) {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		var outdated, invalidated, gone bool
 		switch {
 		case source.Link == lineage.Trigger:
@@ -187,7 +187,7 @@ func (x *Txn) hasOnlyCause(l *boardpb.Lease) bool {
 
 // advanceStart carries out the verdict on an item. It judges the item anew, because other follow-ups have run since.
 func (x *Txn) advanceStart(f *boardpb.FollowUp) {
-	x.s.budget.Spend(3 * budget.Change)
+	x.s.budget.Spend(3 * limits.ChangeWork)
 	x.endFollowUp(f)
 	l := x.Lease(f.Key)
 	if !isQueued(l) && !isParkedInVain(l) {

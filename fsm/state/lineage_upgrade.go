@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -42,7 +42,7 @@ func (x *Txn) advanceUpgrade(f *boardpb.FollowUp) {
 	passes := [...]func(from string, takes func(at string) bool){x.upgradeOutdated, x.upgradeInvalidated, x.upgradeAnswers}
 	for pass, from := f.Pass, f.From; pass < uint32(len(passes)) && !room.isUsedUp; pass, from = pass+1, "" {
 		passes[pass](from, func(at string) bool {
-			x.s.budget.Spend(2 * budget.Read)
+			x.s.budget.Spend(2 * limits.ReadWork)
 			if !room.take() {
 				x.putFollowUp(&boardpb.FollowUp{Kind: upgradeLeft, Pass: pass, From: strings.Clone(at)})
 			}
@@ -103,7 +103,7 @@ func (x *Txn) upgradeAnswers(from string, takes func(at string) bool) {
 // hasWaitedAgain tells whether a job has begun another wait for an item since it got this record.
 func (x *Txn) hasWaitedAgain(a *boardpb.Awaited) (found bool) {
 	eachPair(&x.b.suspend.waits.pairs, a.Item+"\x00"+a.Key+"\x00", func(_, id string) bool {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		_, name, _ := strings.Cut(id, "\x00")
 		other := x.Awaited(a.Key, name, a.Item)
 		found = name != "" && other.GetRev() > a.Rev && other.ResultRef != a.ResultRef

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -55,7 +55,7 @@ func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
 	}
 	for todo := []*boardpb.Lease{l}; len(todo) > 0 && cycle == nil; todo = todo[1:] {
 		s.waitersOf(x, todo[0], func(w *boardpb.Lease) bool {
-			x.s.budget.Spend(2 * budget.Read)
+			x.s.budget.Spend(2 * limits.ReadWork)
 			s.Work++
 			wasReached := w.Key == l.Key || s.waitsFor[w.Key] != ""
 			if wasReached || !w.Pending() && !s.ThroughParked {
@@ -177,7 +177,7 @@ func (x *Txn) CycleAmong(posted []string) []string {
 // children of a job.
 func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 	add := func(key string) bool {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		waiters = append(waiters, waitNode{name: key})
 		return true
 	}

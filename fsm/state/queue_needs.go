@@ -3,7 +3,7 @@ package state
 import (
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -87,7 +87,7 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 		if countsAsUnmet(need, l.Key, x.followUp(unmetLeft, key)) {
 			unmet++
 		}
-		x.s.budget.Spend(budget.Change)
+		x.s.budget.Spend(limits.ChangeWork)
 		if x.AtLevel(Level4) && leaseTable.staged(x).lookup(key) == nil { // this Txn changes the prerequisite for the first time
 			x.relinked++
 		}

@@ -13,8 +13,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/duetime"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/triggerinfo"
 )
 
 var partTable = new(plainTable[storedPart]) // constant: by number, on the cluster's board only
@@ -248,7 +248,7 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 	case *boardpb.SnapshotRecord_Member:
 		v.Member.IdleTMs = s.T()
 	case *boardpb.SnapshotRecord_Trigger:
-		v.Trigger = pausedBy(duetime.PausedByImport, v.Trigger)
+		v.Trigger = pausedBy(triggerinfo.PausedByImport, v.Trigger)
 	}
 	return true
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/stall"
+	"raftboard/fsm/triggerinfo"
 )
 
 // The memory budget bounds what all boards together take on a node. All nodes must agree on which commands to refuse, so nothing
@@ -140,7 +140,7 @@ func (b *board) bookkeepingMemory() int {
 	pricedLikeLoops := loopTable.on(b).len() + seenTable.on(b).len() + ruleTable.on(b).len() + triggerTable.on(b).len()
 	memory := recordMemory*records + loopMemory*pricedLikeLoops
 	memory += readersMemory*readerTable.on(b).len() + turnMemory*turnTable.on(b).len() + stepByteMemory*b.idem.stepBytes
-	memory += b.firingBytes + int(b.day.memory) + stall.MaxTextBytes*len(b.triggers.stalls) + scheduleMemory*b.triggers.schedules
+	memory += b.firingBytes + int(b.day.memory) + triggerinfo.MaxStallTextBytes*len(b.triggers.stalls) + scheduleMemory*b.triggers.schedules
 	memory += 2*loopMemory*b.budgets + b.logs.unlisted.memory + b.logs.lost.memory
 	memory += b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory()
 	memory += (recordMemory + askedBlockBytes) * askedTable.on(b).len()

@@ -4,7 +4,7 @@ import (
 	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/values"
 	"raftboard/internal/testing/planted"
@@ -28,7 +28,7 @@ type State struct {
 	delays        *schedule  // those of the kinds DeadlineDelay, DeadlineWait and DeadlineRate once more
 	usedUpRates   *schedule  // and those of the last kind that hold claims back
 	digests       []digestAt // of the last entries, oldest first; Views share the array
-	budget        budget.Entry
+	budget        limits.Budget
 	unsettled     map[string]bool // the boards that have follow-ups
 	owing         map[string]bool // the boards whose triggers have items to post
 	sparing       map[string]bool // those whose retention has spared items

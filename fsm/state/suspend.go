@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -71,7 +71,7 @@ func (x *Txn) eachFinishedWait(key string, each func(*boardpb.JobWait)) {
 		if r.newest().Key != key {
 			return false
 		}
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		if w := x.JobWait(key, r.newest().Name); w.GetState() == waitOver {
 			each(w)
 		}

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"strconv"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -62,7 +62,7 @@ func (x *Txn) rememberQuestion(l *boardpb.Lease) {
 	for i, bits := range stored.GetBits() {
 		next.Bits[i] |= bits
 	}
-	x.s.budget.Spend(budget.Change)
+	x.s.budget.Spend(limits.ChangeWork)
 	askedTable.put(x, idOfAskedKeys(next), next, false)
 }
 

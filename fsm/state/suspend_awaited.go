@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
@@ -149,7 +149,7 @@ func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.Jo
 		x.b.suspend.waits.pairs.Ascend(max(prefix, from), func(pair string) bool {
 			id, found := strings.CutPrefix(pair, prefix)
 			if parent, name, _ := strings.Cut(strings.TrimPrefix(id, retiredPrefix), "\x00"); found && parent != key {
-				x.s.budget.Spend(2 * budget.Read)
+				x.s.budget.Spend(2 * limits.ReadWork)
 				w := x.JobWait(parent, name)
 				if heads[i] != key && isOthersChild(w, x.Lease(key)) {
 					w = nil
@@ -320,7 +320,7 @@ func (x *Txn) WithdrawnAnswers(job string) (items []string) {
 			return
 		}
 		x.eachAwaited(job, w.Name, "", "", func(a *boardpb.Awaited) bool {
-			x.s.budget.Spend(budget.Key)
+			x.s.budget.Spend(limits.KeyWork)
 			if a = x.Awaited(job, w.Name, a.Item); a.GetWithdrawn() {
 				items = append(items, a.Item)
 			}

@@ -5,8 +5,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -49,7 +49,7 @@ func lastPostedBy(mark *boardpb.Awaited) uint64 { return max(mark.Generation, ma
 func (x *Txn) eachChild(key, pattern string, each func(mark *boardpb.Awaited) bool) {
 	p, _ := ParsePattern(pattern)
 	x.eachAwaited(key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool {
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		return !p.Match(mark.Item) || each(mark)
 	})
 }
@@ -114,7 +114,7 @@ func (s stepGenerations) skips(x *Txn, mark *boardpb.Awaited) bool {
 	}
 	stored, isKnown := s[mark.Step]
 	if !isKnown {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		step, _ := lookup(x, jobStepTable, jobStepID(mark.Key, mark.Step))
 		stored = step.GetGeneration()
 		s[mark.Step] = stored
@@ -126,7 +126,7 @@ func (s stepGenerations) skips(x *Txn, mark *boardpb.Awaited) bool {
 // anyFinishedWait tells whether one of a job's waits for an item is over and passes a test.
 func (x *Txn) anyFinishedWait(job, item string, test func(*boardpb.JobWait) bool) (found bool) {
 	eachPair(&x.b.suspend.waits.pairs, item+"\x00"+job+"\x00", func(_, id string) bool {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		w, _ := lookup(x, jobWaitTable, id)
 		found = w.GetState() == waitOver && test(w)
 		return !found
@@ -156,7 +156,7 @@ func (x *Txn) FirstChild(prefix string, limit int, test func(key string) bool) (
 		if scanned == limit || !strings.HasPrefix(key, prefix) {
 			return false
 		}
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		scanned++
 		if test(key) && x.Lease(key).GetChildOf() != 0 {
 			child = strings.Clone(key)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -29,7 +29,7 @@ func (x *Txn) RerunOf(job *boardpb.Lease) Rerun {
 		if record.newest().Key != job.Key {
 			return false
 		}
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		switch w := x.JobWait(job.Key, record.newest().Name); {
 		case w.GetName() == "": // it is being dropped, or is the record of the job as a whole
 		case w.AnsweredGeneration == job.Generation:
@@ -50,7 +50,7 @@ func (x *Txn) RerunOf(job *boardpb.Lease) Rerun {
 // would refuse the run (see HasNewChildFor), so there is no doubt that the run differs.
 func (x *Txn) WaitWithout(r Rerun, child string) *boardpb.JobWait {
 	matches := func(pattern string) bool {
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		p, _ := ParsePattern(pattern)
 		return p.Match(child)
 	}
@@ -71,7 +71,7 @@ func (x *Txn) OverdueChild(r Rerun, queue string) (slowest *boardpb.Awaited) {
 	}
 	steps := stepGenerations{}
 	x.eachAwaited(r.job.Key, "", queue, "", func(stored *boardpb.Awaited) bool {
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		isBeforeNextWait := stored.Rev > r.passedRev && stored.Rev <= r.next.Rev
 		if !isBeforeNextWait || strings.Contains(stored.Item[len(queue):], "/") {
 			return true

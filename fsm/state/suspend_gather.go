@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -59,7 +59,7 @@ func (x *Txn) gather(w *boardpb.JobWait, at *boardpb.FollowUp) {
 			at.Pass, at.From, at.Matched = at.Pass+1, "", false
 		}
 	}
-	x.s.budget.Spend(budget.Key * len(at.Needs))
+	x.s.budget.Spend(limits.KeyWork * len(at.Needs))
 	x.keepFollowUp(at, g.room.isUsedUp && !g.lacksRoom)
 	if g.lacksRoom {
 		x.interruptForRoom(w)
@@ -75,7 +75,7 @@ func (g *gatherer) goesOn() bool { return !g.room.isUsedUp && !g.lacksRoom && g.
 
 // reaches tells whether this commit still has time for a key. If not, the next commit begins at that key.
 func (g *gatherer) reaches(key string) bool {
-	g.x.s.budget.Spend(budget.Key)
+	g.x.s.budget.Spend(limits.KeyWork)
 	g.at.From = key
 	return g.goesOn() && g.room.take()
 }
@@ -122,7 +122,7 @@ func (g *gatherer) takePattern(i int) {
 		if key == w.Key || !p.Match(key) {
 			return true
 		}
-		x.s.budget.Spend(2 * budget.Read)
+		x.s.budget.Spend(2 * limits.ReadWork)
 		l := x.Lease(key)
 		isOwn := standsForChildren(w, i) || x.Awaited(w.Key, w.Name, key) != nil
 		if isOwn || l.GetPosted() && !isOthersChild(w, l) {
@@ -158,7 +158,7 @@ func (g *gatherer) failPattern(p Pattern, status boardpb.Awaited_Status) {
 
 // take adds an item to the wait, and checks whether that closes a circle.
 func (g *gatherer) take(key string) {
-	g.x.s.budget.Spend(3 * budget.Read)
+	g.x.s.budget.Spend(3 * limits.ReadWork)
 	if g.x.noteAwaited(g.wait, key, g.room) == recordLacksRoom {
 		g.lacksRoom = true
 		return
@@ -190,7 +190,7 @@ func (g *gatherer) findWaiters() {
 	search := CycleSearch{entered: map[string]bool{}}
 	for todo := []*boardpb.Lease{g.x.Lease(g.wait.Key)}; len(todo) > 0; todo = todo[1:] {
 		search.waitersOf(g.x, todo[0], func(l *boardpb.Lease) bool {
-			g.x.s.budget.Spend(2 * budget.Read)
+			g.x.s.budget.Spend(2 * limits.ReadWork)
 			if l.Pending() && l.Key != g.wait.Key && g.waitsFor[l.Key] == "" {
 				g.waitsFor[l.Key] = todo[0].Key
 				todo = append(todo, l)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -144,7 +144,7 @@ func (x *Txn) hasWithdrawnInput(l *boardpb.Lease, inputsRev uint64) (found bool)
 	for _, entry := range slices.Concat(l.Needs, l.After) {
 		p, _ := ParsePattern(entry)
 		x.OutdatedKeys(p.Prefix(), func(key string, _ boardpb.ItemStatus) bool {
-			x.s.budget.Spend(budget.Read)
+			x.s.budget.Spend(limits.ReadWork)
 			if item := x.Lease(key); p.Match(key) && isDone(item) {
 				found = item.Lineage.GetOutdatedRev() >= inputsRev && x.StartedFrom(l, item)
 			}
@@ -167,7 +167,7 @@ func (x *Txn) noteChildren(l *boardpb.Lease) {
 }
 
 func (x *Txn) advanceChildren(f *boardpb.FollowUp) {
-	x.s.budget.Spend(budget.Change)
+	x.s.budget.Spend(limits.ChangeWork)
 	job, room := x.Lease(f.Key), x.newAllowance()
 	if !job.GetPosted() {
 		x.endFollowUp(f)
@@ -183,7 +183,7 @@ func (x *Txn) advanceChildren(f *boardpb.FollowUp) {
 	rest := &boardpb.FollowUp{Kind: childrenLeft, Key: f.Key, Recheck: f.Recheck, CauseRev: f.CauseRev, CauseItem: f.CauseItem}
 	if f.Recheck || from != (cut{}) {
 		x.eachLinked(linkTo(job), start, func(key string) bool {
-			x.s.budget.Spend(2 * budget.Read)
+			x.s.budget.Spend(2 * limits.ReadWork)
 			child := x.Lease(key)
 			if !room.take() {
 				rest.PostedPos = child.PostedPos
@@ -202,7 +202,7 @@ func (x *Txn) advanceChildren(f *boardpb.FollowUp) {
 
 // isMadeFrom tells whether a job has posted a child from a cut on. A child that the job needs is left out, or neither could run.
 func (x *Txn) isMadeFrom(job, child *boardpb.Lease, from cut) bool {
-	x.s.budget.Spend((len(job.Needs) + len(job.After)) / budget.Read)
+	x.s.budget.Spend((len(job.Needs) + len(job.After)) / limits.ReadWork)
 	isInput := slices.Contains(job.Needs, child.Key) || slices.Contains(job.After, child.Key)
 	if from == (cut{}) || child.ChildOf == leaseinfo.Adopted || isInput {
 		return false
@@ -286,7 +286,7 @@ func (x *Txn) hasSoundInputs(l *boardpb.Lease) bool {
 		return false
 	}
 	for source := range lineage.Sources(l) {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		if source.IsPattern() {
 			return false
 		}
@@ -301,7 +301,7 @@ func (x *Txn) hasSoundInputs(l *boardpb.Lease) bool {
 // hasNamedInputs tells whether an item names each of its inputs by key, and all are on the board. A removed one may have been withdrawn.
 func (x *Txn) hasNamedInputs(l *boardpb.Lease) bool {
 	for source := range lineage.Sources(l) {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		if source.IsPattern() || x.itemOf(l, source) == nil {
 			return false
 		}

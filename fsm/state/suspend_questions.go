@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -63,7 +63,7 @@ func (x *Txn) hasJobFor(key string) (found bool) {
 		if strings.HasPrefix(id, retiredPrefix) { // these come last
 			return false
 		}
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		job, name, _ := strings.Cut(id, "\x00")
 		a := x.Awaited(job, name, key)
 		found = a != nil && !a.Retired

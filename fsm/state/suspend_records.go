@@ -3,7 +3,7 @@ package state
 import (
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -278,7 +278,7 @@ func (x *Txn) Awaited(key, name, item string) *boardpb.Awaited {
 
 // storeJobWait stages a record, or drops it if w is nil.
 func (x *Txn) storeJobWait(id string, w *boardpb.JobWait) {
-	x.s.budget.Spend(budget.Change)
+	x.s.budget.Spend(limits.ChangeWork)
 	old, _ := lookup(x, jobWaitTable, id)
 	x.head.liveBytes += jobWaitBytes(w) - jobWaitBytes(old)
 	jobWaitTable.put(x, id, w, w == nil)
@@ -288,7 +288,7 @@ func (x *Txn) putJobWait(w *boardpb.JobWait) { x.storeJobWait(idOfJobWait(w), w)
 
 // storeAwaited stages a record, or drops it if a is nil.
 func (x *Txn) storeAwaited(id string, a *boardpb.Awaited) {
-	x.s.budget.Spend(2 * budget.Change)
+	x.s.budget.Spend(2 * limits.ChangeWork)
 	old, _ := lookup(x, awaitedTable, id)
 	x.head.liveBytes += awaitedBytes(a) - awaitedBytes(old)
 	awaitedTable.put(x, id, a, a == nil)

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -47,7 +47,7 @@ func (x *Txn) advanceRetiring(f *boardpb.FollowUp) {
 	}
 	var questions []string
 	visit := func(a *boardpb.Awaited) bool {
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		if a.GetKey() != f.Key || a.Retired == job.Retired {
 			return true
 		}
@@ -134,7 +134,7 @@ func (x *Txn) eachAwaitedResult(key string, limit int, each func(ref string)) (a
 	afterChildren := key + "\x00\x01"
 	var first *boardpb.Awaited // a wait for any of its items hands on only this one
 	return x.walkRecordsOf(key, afterChildren, func(a *boardpb.Awaited) bool {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		w := x.JobWait(key, a.Name)
 		if first.GetName() != a.Name {
 			first = x.firstResultOf(w)

@@ -5,8 +5,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
 )
@@ -152,7 +152,7 @@ func (x *Txn) RewindTo(key, name string) {
 		at := cutAt(step.Pos, step.Rev)
 		// A step is stored after the children that it has posted.
 		x.eachAwaited(key, "", "", "", func(mark *boardpb.Awaited) bool {
-			x.s.budget.Spend(budget.Key)
+			x.s.budget.Spend(limits.KeyWork)
 			if mark.Step == name {
 				at = at.orEarlier(cutAt(mark.Pos, mark.Rev))
 			}
@@ -206,7 +206,7 @@ func (x *Txn) forgetStepsFrom(key, from string, at cut, room *allowance) (next s
 	}
 	var names []string
 	x.eachStep(key, from, func(id string, v storedStep) bool {
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		if !room.take() {
 			next = v.Name
 		} else if at.takes(v.Pos, v.Rev) || planted.Bug("M75") { // the bug: the earlier steps go too
@@ -228,7 +228,7 @@ func (x *Txn) forgetStepsFrom(key, from string, at cut, room *allowance) (next s
 
 func (x *Txn) forgetRecordsFrom(key, from string, at cut, room *allowance) (next string) {
 	return x.walkRecordsOf(key, from, func(a *boardpb.Awaited) bool {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		if !room.take() {
 			return false
 		}
@@ -249,7 +249,7 @@ func (x *Txn) forgetWaitsFrom(key, from string, at cut, room *allowance) (next s
 		if r.newest().Key != key {
 			return false
 		}
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		switch w := x.JobWait(key, r.newest().Name); {
 		case w.GetName() == "":
 		case !room.take():

@@ -3,7 +3,7 @@ package state
 import (
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -64,7 +64,7 @@ func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
 	for _, item := range o.Items {
 		p, _ := ParsePattern(item)
 		count := func(key string) bool {
-			x.s.budget.Spend(budget.Key)
+			x.s.budget.Spend(limits.KeyWork)
 			if p.Match(key) && (!resumes || x.Awaited(o.Key, o.Name, key) == nil) {
 				need += price(key)
 			}

@@ -3,8 +3,8 @@ package state
 import (
 	"strings"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 )
@@ -20,7 +20,7 @@ func (x *Txn) expects(w *boardpb.JobWait, key string) bool {
 
 // noteExpected records an expected key as pending in w, which must be a copy. It tells whether the record had room.
 func (x *Txn) noteExpected(w *boardpb.JobWait, key string, room *allowance) bool {
-	x.s.budget.Spend(3 * budget.Read)
+	x.s.budget.Spend(3 * limits.ReadWork)
 	old := x.Awaited(w.Key, w.Name, key)
 	a := x.newAwaited(w, key, awaitedPending)
 	a.Expected = true
@@ -56,7 +56,7 @@ func doneRevFor(w *boardpb.JobWait, l *boardpb.Lease) uint64 {
 // IsAskedFor tells whether a job has a key on record as that of an item for somebody. The item itself may be gone.
 func (x *Txn) IsAskedFor(key string) (asked bool) {
 	eachPair(&x.b.suspend.waits.pairs, key+"\x00", func(_, id string) bool {
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		job, name, _ := strings.Cut(id, "\x00")
 		asked = x.Awaited(job, name, key).GetAssignee() != ""
 		return !asked
@@ -97,7 +97,7 @@ func (x *Txn) firstResultOf(w *boardpb.JobWait) (first *boardpb.Awaited) {
 		return nil
 	}
 	x.eachAwaited(w.Key, w.Name, "", "", func(a *boardpb.Awaited) bool {
-		x.s.budget.Spend(budget.Key)
+		x.s.budget.Spend(limits.KeyWork)
 		first = earlierResult(first, a)
 		return true
 	})

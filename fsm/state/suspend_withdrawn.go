@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
@@ -88,7 +88,7 @@ func (x *Txn) setWithdrawn(a *boardpb.Awaited, withdrawn bool) {
 func (x *Txn) eachAnswerWith(job, item string, each func(*boardpb.JobWait, *boardpb.Awaited)) {
 	for _, prefix := range [...]string{"", retiredPrefix} {
 		eachPair(&x.b.suspend.waits.pairs, item+"\x00"+prefix+job+"\x00", func(_, id string) bool {
-			x.s.budget.Spend(budget.Read)
+			x.s.budget.Spend(limits.ReadWork)
 			name := id[strings.IndexByte(id, 0)+1:]
 			if w, a := x.JobWait(job, name), x.Awaited(job, name, item); isAnswered(w) && a != nil {
 				each(w, a)

@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/duetime"
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/triggerinfo"
 )
 
 // A trigger posts an item whenever an event happens on a key of its pattern, or when its schedule is due.
@@ -92,7 +92,7 @@ func (f *forking) triggers() {
 			return true
 		}
 		withoutClock := withStall(t, nil)
-		return f.carry("trigger", pausedBy(duetime.PausedByFork, withoutClock), 0)
+		return f.carry("trigger", pausedBy(triggerinfo.PausedByFork, withoutClock), 0)
 	})
 }
 

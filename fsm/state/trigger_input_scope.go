@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/triggerinput"
+	"raftboard/fsm/triggerinfo"
 )
 
 // When a trigger posts an item, the item's input holds a copy of the cause, which is the record that fired the trigger. A reader
@@ -67,7 +67,7 @@ func (s *KeyScope) withholds(e *boardpb.Entry) bool {
 // Value is the value of an entry as a reader with this scope may see it.
 func (s *KeyScope) Value(e *boardpb.Entry) []byte {
 	if s.withholds(e) {
-		return triggerinput.Withheld(e.Value)
+		return triggerinfo.InputWithheld(e.Value)
 	}
 	return e.Value
 }
@@ -76,7 +76,7 @@ func (s *KeyScope) Value(e *boardpb.Entry) []byte {
 func (s *KeyScope) Shown(e *boardpb.Entry) *boardpb.Entry {
 	if s.withholds(e) {
 		e = copyEntry(new(boardpb.Entry), e)
-		e.Value, e.Attachments = triggerinput.Withheld(e.Value), nil
+		e.Value, e.Attachments = triggerinfo.InputWithheld(e.Value), nil
 	}
 	return e
 }

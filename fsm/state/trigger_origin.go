@@ -3,7 +3,6 @@ package state
 import (
 	"strings"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
@@ -65,7 +64,7 @@ func (x *Txn) OriginOfCited(test func(*boardpb.Lease) bool) (origin Origin) {
 				origin = o
 			}
 		}
-		x.s.budget.Spend(budget.Read)
+		x.s.budget.Spend(limits.ReadWork)
 		left--
 		return left > 0 && !x.s.budget.Overdrawn()
 	}

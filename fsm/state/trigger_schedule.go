@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/duetime"
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/triggerinfo"
 )
 
 // A schedule is a trigger that posts an item at fixed intervals, or by a cron expression. This file checks, prices and
@@ -75,7 +75,7 @@ func isSoundProgress(p *boardpb.ScheduleProgress) bool {
 		}
 		before = span.LastMs
 	}
-	return slices.Contains([]string{"", duetime.PausedByRequest, duetime.PausedByFork, duetime.PausedByImport}, p.PausedBy)
+	return slices.Contains([]string{"", triggerinfo.PausedByRequest, triggerinfo.PausedByFork, triggerinfo.PausedByImport}, p.PausedBy)
 }
 
 // Schedules calls each for the schedules that are neither paused nor on a closed board. Callers must not change them.

@@ -8,11 +8,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/stall"
+	"raftboard/fsm/triggerinfo"
 )
 
 // A trigger on stalls posts an item when the items of its pattern have made no progress for some time. This file keeps the
-// counts and the deadline that such a trigger needs. Package stall has the rules.
+// counts and the deadline that such a trigger needs. Package triggerinfo has the rules.
 
 const onStalled = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
 
@@ -20,7 +20,7 @@ const onStalled = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
 type stallWatch struct {
 	trigger   *Record[*boardpb.Trigger]
 	on        Pattern
-	items     stall.Items
+	items     triggerinfo.StallItems
 	dueBefore int            // the value of dueOrAsked before the current commit
 	asked     map[string]int // by the id of a job's wait: how many of its unfinished items match and have an assignee
 }
@@ -83,7 +83,7 @@ func (b *board) watchStalls(trigger *Record[*boardpb.Trigger], on Pattern, recou
 
 // commitStall updates the stall that a trigger is timing. It runs after the tables are committed, because it needs their counts.
 func (x *Txn) commitStall(at uint64, w *stallWatch) {
-	var news stall.News
+	var news triggerinfo.StallNews
 	for _, ev := range x.events {
 		if ev.Surface != boardpb.Surface_SURFACE_LEASE || !w.on.Match(ev.Key) {
 			continue
@@ -105,9 +105,9 @@ func (x *Txn) commitStall(at uint64, w *stallWatch) {
 		}
 	}
 	t := w.trigger.newest()
-	next := stall.Next(t, &w.items, news, x.T(), x.Wall())
+	next := triggerinfo.NextStall(t, &w.items, news, x.T(), x.Wall())
 	if x.AtLevel(Level6) && !news.Completed {
-		next = stall.WithNotices(t.Stall, next, w.dueOrAsked() > w.dueBefore, x.T())
+		next = triggerinfo.WithNotices(t.Stall, next, w.dueOrAsked() > w.dueBefore, x.T())
 	}
 	if x.head.closedRev > 0 {
 		next = nil
@@ -144,7 +144,7 @@ func (s *State) followStalls(b *board) {
 }
 
 // Stalled calls each for the triggers whose clocks have run out, by name. What this Txn staged does not show.
-func (x *Txn) Stalled(each func(name string, on Pattern, items stall.Items) bool) {
+func (x *Txn) Stalled(each func(name string, on Pattern, items triggerinfo.StallItems) bool) {
 	for _, w := range x.b.triggers.stalls {
 		if t := w.trigger.newest(); t.Stall != nil && x.Passed(t.Stall.CheckTMs) && !each(t.Name, w.on, w.items) {
 			return
@@ -159,10 +159,10 @@ func hasSoundStall(t *boardpb.Trigger) bool {
 	if t.Event != onStalled {
 		return t.StalledForMs == 0 && t.Stall == nil
 	}
-	if n := t.Stall.GetNotices(); proto.Size(n) > stall.MaxTextBytes || t.RoundsNoticeWallMs < 0 {
+	if n := t.Stall.GetNotices(); proto.Size(n) > triggerinfo.MaxStallTextBytes || t.RoundsNoticeWallMs < 0 {
 		return false
 	}
-	hasSoundTime := t.StalledForMs >= stall.GrainMs && t.StalledForMs <= MaxDelayMs
-	textsFit := len(t.Stall.GetCause())+len(t.Stall.GetReason()) <= stall.MaxTextBytes
+	hasSoundTime := t.StalledForMs >= triggerinfo.StallGrainMs && t.StalledForMs <= MaxDelayMs
+	textsFit := len(t.Stall.GetCause())+len(t.Stall.GetReason()) <= triggerinfo.MaxStallTextBytes
 	return hasSoundTime && !t.CatchingUp && textsFit
 }

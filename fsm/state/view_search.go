@@ -2,7 +2,7 @@ package state
 
 import (
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/triggerinput"
+	"raftboard/fsm/triggerinfo"
 )
 
 // This file has the reads with which a search of a board avoids loading large values from disk.
@@ -37,15 +37,15 @@ func (b *Board) Copied(e *boardpb.Entry) (reason, value bool) {
 		}
 		e = p.entry()
 	}
-	return triggerinput.HasCopiedReason(e.Value), triggerinput.HasCopiedValue(e.Value)
+	return triggerinfo.HasCopiedReason(e.Value), triggerinfo.HasCopiedValue(e.Value)
 }
 
 // noteCopied stores the answer of Copied as two bits in p.lists.
 func (p *packed) noteCopied(e *boardpb.Entry) {
-	if e.Triggered && triggerinput.HasCopiedReason(e.Value) {
+	if e.Triggered && triggerinfo.HasCopiedReason(e.Value) {
 		p.lists |= copiedReason
 	}
-	if e.Triggered && triggerinput.HasCopiedValue(e.Value) {
+	if e.Triggered && triggerinfo.HasCopiedValue(e.Value) {
 		p.lists |= copiedValue
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/values"
@@ -120,7 +120,7 @@ func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
 }
 
 func (x *Txn) dropStep(id string) {
-	x.s.budget.Spend(3 * budget.Read)
+	x.s.budget.Spend(3 * limits.ReadWork)
 	if old, found := lookup(x, jobStepTable, id); found {
 		x.head.liveBytes -= jobStepBytes(old)
 		x.head.large.Remove(old.valueLength())
@@ -245,7 +245,7 @@ func (x *Txn) inputsChangedAfter(l *boardpb.Lease, inputsRev uint64) (newer bool
 	for _, entry := range slices.Concat(l.Needs, l.After) {
 		p, _ := ParsePattern(entry)
 		leaseTable.on(x.b).index.Ascend(p.Prefix(), func(key string, r *Record[storedLease]) bool {
-			x.s.budget.Spend(budget.Key)
+			x.s.budget.Spend(limits.KeyWork)
 			mayHaveChanged := r.newest().now.Rev > inputsRev || !x.leaseUnchanged(key)
 			if mayHaveChanged && p.Match(key) && key != l.Key {
 				source := x.Lease(key)

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -58,7 +58,7 @@ func (f *forgottenTree) enter(l *boardpb.Lease) stage {
 	}
 	changes := weight(len(l.Needs) + len(l.After))
 	if !hasEnded(l) {
-		f.x.Budget().Spend(2 * budget.Change * changes)
+		f.x.Budget().Spend(2 * limits.ChangeWork * changes)
 		board.CancelItem(f.x, l, forgottenReason)
 	}
 	if f.x.MarkForgotten(l.Key, f.job) {
@@ -72,6 +72,6 @@ func (f *forgottenTree) takesOver(*boardpb.Lease) bool { return false }
 
 func (f *forgottenTree) goesOn() bool {
 	f.moves++
-	f.x.Budget().Spend(budget.Read)
+	f.x.Budget().Spend(limits.ReadWork)
 	return f.changes < cmp.Or(f.x.Budget().StepItems, state.SteerPerStep) && f.moves < state.SteerScan
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -185,7 +185,7 @@ func (s *step) run(visit change, extraStatus boardpb.ItemStatus, wantsExtra func
 		}
 		return finished && refused == nil
 	})
-	s.x.Budget().Spend(2*budget.Change*s.changes + budget.Read*(1+s.scanned+s.descended+len(s.items.Keys)))
+	s.x.Budget().Spend(2*limits.ChangeWork*s.changes + limits.ReadWork*(1+s.scanned+s.descended+len(s.items.Keys)))
 	if refused != nil {
 		return refused
 	}

@@ -8,4 +8,6 @@
 // Some lines of a message take part in a deliberation: "!support #cache ^12 it is slow". They are
 // its traces, read once, when it is posted, and kept beside it. What a room thinks is never
 // stored: it is a fold over the traces of a desk, the same for any order they are given in.
+//
+// An InboxReader joins the messages to a name, to all and to held items into the inbox of one session or job.
 package transcript

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/inbox"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -68,15 +67,8 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 		// Skip the replies that would not go to the asker's inbox.
 		b.RepliesAfter(q.AnswersTo, after, func(p *boardpb.Posted) bool { return !state.Reaches(p.Message, asked) || others(p) })
 	default:
-		inbox.NewReader(b, inbox.Query(q)).Each(each)
+		NewInboxReader(b, q).Each(each)
 	}
-}
-
-// IsForSession tells whether a message in a name's inbox concerns the given loop, which is one session of that name. A message
-// that the loop sent itself does not. Nor does a reply to another loop that still lives and will read it. If loop is "", every
-// message does.
-func IsForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
-	return inbox.IsForSession(b, p, name, loop)
 }
 
 // Inbox returns a page of the chosen messages, and how many more follow that page.

@@ -8,7 +8,7 @@ import (
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/fsm/triggerinput"
+	"raftboard/fsm/triggerinfo"
 )
 
 // This file finds the triggers that an event matches, and describes the event as a firing (boardpb.Firing): all that is
@@ -154,7 +154,7 @@ func ofVersion(x *state.Txn, ref state.Ref) *boardpb.Firing {
 	// A trigger posted this version, and copied another record into it. Those who may read the version may have no right to
 	// read that record, so the copy is not passed on.
 	if e.GetTriggered() {
-		f.Value, f.Attachments = triggerinput.Withheld(e.Value), nil
+		f.Value, f.Attachments = triggerinfo.InputWithheld(e.Value), nil
 	}
 	return f
 }

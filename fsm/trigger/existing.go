@@ -3,7 +3,7 @@ package trigger
 import (
 	"strings"
 
-	"raftboard/fsm/budget"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/testing/planted"
@@ -62,7 +62,7 @@ func (c *catchUp) visit(key string, number uint64, f *boardpb.Firing) bool {
 		t.FromKey, t.FromNumber = strings.Clone(key), number
 	}
 	c.passed++
-	c.x.Budget().Spend(budget.Read)
+	c.x.Budget().Spend(limits.ReadWork)
 	return !c.stopped
 }
 

@@ -6,8 +6,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/budget"
 	"raftboard/fsm/filelist"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -125,7 +125,7 @@ func Record(x *state.Txn) {
 }
 
 func store(x *state.Txn, f *boardpb.Firing) {
-	x.Budget().Spend(budget.Change + budget.Read*len(f.Triggers) + (len(f.Value)+filelist.Bytes(f.Attachments))/bytesPerUnit)
+	x.Budget().Spend(limits.ChangeWork + limits.ReadWork*len(f.Triggers) + (len(f.Value)+filelist.Bytes(f.Attachments))/bytesPerUnit)
 	x.PutFiring(f)
 }
 
@@ -135,7 +135,7 @@ func store(x *state.Txn, f *boardpb.Firing) {
 // new.
 func Advance(x *state.Txn) {
 	defer x.TakeNewEvents()
-	x.Budget().Spend(budget.Read)
+	x.Budget().Spend(limits.ReadWork)
 	p := poster{x: x, mayDiscard: true}
 	found := false // whether any item is owed
 	// The memory of the firings does not count meanwhile, so that it cannot keep their own items from fitting.

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/budget"
 	"raftboard/fsm/filelist"
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
@@ -44,7 +43,7 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	e := &boardpb.Entry{Key: p.nextKey(t.Post), Author: t.Author, Summary: summaryOf(t, ref), Cites: []string{f.Ref},
 		Triggered: true, Depth: f.Depth + 1, Chain: extend(f.Chain, t.Name), Attachments: f.Attachments}
 	e.Value = input(f, t, ref, inputLimit(x.Settings(), space))
-	x.Budget().Spend(3*budget.Change + (len(e.Value)+filelist.Bytes(e.Attachments))/bytesPerUnit)
+	x.Budget().Spend(3*limits.ChangeWork + (len(e.Value)+filelist.Bytes(e.Attachments))/bytesPerUnit)
 	x.Cite(e.Cites)
 	p.full = !p.makeRoom(e.Key, itemBytes(x, e))
 	if p.full {
@@ -108,7 +107,7 @@ func (p *poster) nextKey(prefix string) string {
 		if p.x.Key(key) == nil && p.x.Lease(key) == nil {
 			return key
 		}
-		p.x.Budget().Spend(budget.Read)
+		p.x.Budget().Spend(limits.ReadWork)
 	}
 }
 
@@ -131,7 +130,7 @@ func extend(chain, name string) string {
 }
 
 // input builds the JSON value of an item. What others wrote (reason, source and value) must come after "depth", because
-// triggerinput.Withheld cuts the text there.
+// triggerinfo.InputWithheld cuts the text there.
 func input(f *boardpb.Firing, t *boardpb.Trigger, ref string, limit uint64) []byte {
 	out := append(make([]byte, 0, 256+len(f.Value)), '{')
 	out = appendFields(out, [][2]string{{"ref", ref}, {"key", f.Key}, {"author", f.Author}, {"trigger", t.Name}, {"event", t.Event.Word()}})

@@ -7,10 +7,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/duetime"
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/fsm/triggerinfo"
 )
 
 // A schedule is a trigger that posts an item at set times. This file adds, changes, pauses and resumes schedules. Their
@@ -78,7 +78,7 @@ func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result
 	switch p := t.Progress; {
 	case paused == nil:
 	case *paused:
-		p.PausedBy = duetime.PausedByRequest
+		p.PausedBy = triggerinfo.PausedByRequest
 	case p.PausedBy != "":
 		p.PausedBy = ""
 		beginNow(x, p)

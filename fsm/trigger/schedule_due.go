@@ -6,11 +6,10 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/budget"
-	"raftboard/fsm/duetime"
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/fsm/triggerinfo"
 	"raftboard/internal/testing/planted"
 )
 
@@ -39,9 +38,9 @@ func applyDue(x *state.Txn, o *boardpb.ScheduleDue) *boardpb.Result {
 
 // postDue posts the item of a due time, and returns its key. If the board has no room, it returns "", and the time stays due.
 func postDue(x *state.Txn, t *boardpb.Trigger, o *boardpb.ScheduleDue) string {
-	e := &boardpb.Entry{Key: scheduledKey(x, t.Post, o.DueMs), Author: t.Author, Summary: summaryOf(t, duetime.Text(o.DueMs, o.UtcOffsetS)),
+	e := &boardpb.Entry{Key: scheduledKey(x, t.Post, o.DueMs), Author: t.Author, Summary: summaryOf(t, triggerinfo.DueText(o.DueMs, o.UtcOffsetS)),
 		Depth: 1, Chain: t.Name, Value: scheduledInput(t, o)}
-	x.Budget().Spend(4*budget.Change + 2*len(e.Value)/bytesPerUnit)
+	x.Budget().Spend(4*limits.ChangeWork + 2*len(e.Value)/bytesPerUnit)
 	if board.SpaceOfItems(x.Schema(), t) == nil || !x.MakeRoom(e.Key, itemBytes(x, e)) {
 		x.Discard() // keep the old history that MakeRoom dropped, since that did not help
 		x.EditTrigger(t.Name).Progress.NoRoom = true
@@ -63,17 +62,17 @@ func postDue(x *state.Txn, t *boardpb.Trigger, o *boardpb.ScheduleDue) string {
 // scheduledKey names an item after its due time. It adds a number if that key exists, since several schedules may share a
 // prefix.
 func scheduledKey(x *state.Txn, prefix string, dueMs int64) string {
-	stem := prefix + strings.ReplaceAll(duetime.Text(dueMs, 0), ":", "-")
+	stem := prefix + strings.ReplaceAll(triggerinfo.DueText(dueMs, 0), ":", "-")
 	key := stem
 	for n := 2; x.Key(key) != nil || x.Lease(key) != nil; n++ {
-		x.Budget().Spend(budget.Read)
+		x.Budget().Spend(limits.ReadWork)
 		key = fmt.Sprint(stem, "-", n)
 	}
 	return key
 }
 
 func scheduledInput(t *boardpb.Trigger, o *boardpb.ScheduleDue) []byte {
-	out := appendFields([]byte{'{'}, [][2]string{{"trigger", t.Name}, {"event", t.Event.Word()}, {"due", duetime.Text(o.DueMs, o.UtcOffsetS)}})
+	out := appendFields([]byte{'{'}, [][2]string{{"trigger", t.Name}, {"event", t.Event.Word()}, {"due", triggerinfo.DueText(o.DueMs, o.UtcOffsetS)}})
 	out = fmt.Appendf(out, `"missed":%d,"depth":1`, o.Missed)
 	if value := t.Schedule.Value; len(value) > 0 {
 		out = append(append(out, `,"value":`...), value...)

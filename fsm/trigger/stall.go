@@ -8,16 +8,16 @@ import (
 
 	"raftboard/fsm/attempts"
 	"raftboard/fsm/board"
-	"raftboard/fsm/budget"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/stall"
 	"raftboard/fsm/state"
+	"raftboard/fsm/triggerinfo"
 	"raftboard/internal/budgettext"
 )
 
 // A trigger on stalls posts a notice when the items of its pattern have made no progress for a set time. Package
-// fsm/stall keeps that clock. This file finds the cause of a stall, and posts the notice.
+// fsm/triggerinfo keeps that clock. This file finds the cause of a stall, and posts the notice.
 
 const (
 	defaultStalledForMs = 15 * 60_000
@@ -51,8 +51,8 @@ var stallAdvice = map[string]string{
 
 // NoticeStalls names the cause of each stall, and posts the notices that are due. Fire must have run before.
 func NoticeStalls(x *state.Txn) {
-	x.Stalled(func(name string, on state.Pattern, items stall.Items) bool {
-		x.Budget().Spend(4 * budget.Change)
+	x.Stalled(func(name string, on state.Pattern, items triggerinfo.StallItems) bool {
+		x.Budget().Spend(4 * limits.ChangeWork)
 		t := x.EditTrigger(name)
 		onBoard := ""
 		if x.BoardName() != state.DefaultBoard {
@@ -68,7 +68,7 @@ func NoticeStalls(x *state.Txn) {
 		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard, "$budget", blankBudget)
 		s := t.Stall
 		if x.AtLevel(state.Level6) {
-			s.Notices = stall.NoticesOf(s, x.T())
+			s.Notices = triggerinfo.NoticesOf(s, x.T())
 		}
 		causeBefore := s.Cause
 		s.Cause = cause
@@ -76,7 +76,7 @@ func NoticeStalls(x *state.Txn) {
 		s.CheckTMs = x.T() + min(t.StalledForMs, recheckMs)
 		post := func() bool { return postNotice(x, t, s.Cause, s.Reason) }
 		if x.AtLevel(state.Level6) {
-			stall.Notify(t, causeBefore, x.T(), post)
+			triggerinfo.NotifyStall(t, causeBefore, x.T(), post)
 		} else {
 			s.Notified = s.Notified || post()
 		}
@@ -86,7 +86,7 @@ func NoticeStalls(x *state.Txn) {
 
 // causeOfStall returns the first cause that applies, as a key of stallAdvice. If the cause is a pause, a budget or a rate
 // limit, it also returns the Hold, which says which queue rule holds the items back.
-func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stall.Items) (cause string, by state.Hold) {
+func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items triggerinfo.StallItems) (cause string, by state.Hold) {
 	crew := attempts.Crew{Board: x}
 	// These count workers: all that serve the pattern, those that fail all their jobs, and those that rest (take no items for
 	// a while).
@@ -166,7 +166,7 @@ func hasPausingSlot(x *state.Txn, crew *attempts.Crew, key string) (found bool) 
 func nextItem(x *state.Txn, on state.Pattern) (key string, hold state.Hold) {
 	spaces := x.ClaimedSpaces(on)
 	look := func(principal string) {
-		x.Budget().Spend(budget.Read)
+		x.Budget().Spend(limits.ReadWork)
 		const takesAttachments, afterPosition = true, 0
 		claimant := x.Claimant(principal, takesAttachments)
 		key = cmp.Or(key, x.FirstClaimable(on, spaces, claimant, afterPosition))
@@ -186,10 +186,10 @@ func noticeRounds(x *state.Txn, l *boardpb.Lease) {
 		return
 	}
 	for _, committed := range x.TriggersOn(onStalled, l.Key) {
-		if t := x.Trigger(committed.Name); t == nil || !stall.ReportsRounds(t, l.Rounds, x.Wall()) {
+		if t := x.Trigger(committed.Name); t == nil || !triggerinfo.ReportsRounds(t, l.Rounds, x.Wall()) {
 			continue
 		}
-		x.Budget().Spend(4 * budget.Change)
+		x.Budget().Spend(4 * limits.ChangeWork)
 		t := x.EditTrigger(committed.Name)
 		reason := l.Key + stalledAfterName + fmt.Sprintf(roundsFormat, l.Rounds.Count, l.Rounds.Reviewer)
 		if postNotice(x, t, "looping", reason, [2]string{"item", l.Key}, [2]string{"reviewer", l.Rounds.Reviewer}) {

@@ -6,7 +6,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -145,7 +145,7 @@ func forkBoard(q *request, in *struct {
 	})
 	if err == nil {
 		list, _, _ := q.caller.Client.BoardOf(in.To, "").Triggers(q.ctx, client.ReadOptions{}) // the fork stands even without an answer
-		o.AddSet("warning", triggertext.Paused(list.GetTriggers()))
+		o.AddSet("warning", queuetext.PausedTriggers(list.GetTriggers()))
 	}
 	return o, err
 }

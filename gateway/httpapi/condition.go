@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/subkey"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/lazyregexp"
 )
@@ -152,7 +152,7 @@ func (c condition) write(q *request, send func(version uint64) (*boardpb.Result,
 		}
 		version = res.Version
 		if q.idempotencyKey != "" {
-			q.useIdempotencyKey(subkey.Next(q.idempotencyKey))
+			q.useIdempotencyKey(keynames.NextSubkey(q.idempotencyKey))
 		}
 	}
 }

@@ -7,9 +7,8 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
+	"raftboard/client/keynames"
 	"raftboard/client/readmarks"
-	"raftboard/client/recipient"
-	"raftboard/client/subkey"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
@@ -72,14 +71,14 @@ func sendMessage(q *request, in *struct {
 		return nil, err
 	}
 	o := jsonform.Sent(res)
-	o.AddSet("absent", append(q.absent(in.To), readmarks.EndedItems(q.r.Context(), q.board, recipient.Parse(in.To).Keys)...))
+	o.AddSet("absent", append(q.absent(in.To), readmarks.EndedItems(q.r.Context(), q.board, keynames.ParseRecipients(in.To).Keys)...))
 	return o, nil
 }
 
 // absent lists the recipients that have left, or that the board does not know, as after a typing
 // mistake. The message has been sent by now, so a read that fails costs only this warning.
 func (q *request) absent(recipients []string) (absent []string) {
-	names := recipient.Parse(recipients).Names
+	names := keynames.ParseRecipients(recipients).Names
 	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return name == client.Human })
 	if len(names) == 0 {
 		return nil
@@ -162,7 +161,7 @@ func (q *request) checkOpen(question uint64) error {
 		return refuse(&boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: "if_open",
 			Message: fmt.Sprintf("message %d is no open question, so nothing was sent", question), Hint: "read its thread, where somebody may have answered it"})
 	}
-	q.ctx = client.WithIdempotencyKey(q.ctx, subkey.Next(q.idempotencyKey))
+	q.ctx = client.WithIdempotencyKey(q.ctx, keynames.NextSubkey(q.idempotencyKey))
 	return nil
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
@@ -34,7 +34,7 @@ func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, sing
 		if in.Call != "" {
 			job.Call = func(context.Context, string) (string, error) { return in.Call, nil }
 		}
-		ctx = posts.WithJob(ctx, job)
+		ctx = steps.WithPostingJob(ctx, job)
 	case in.Call != "":
 		return nil, badRequest("call", "add ?lease=$RAFTBOARD_LEASE; outside a job, send the header Idempotency-Key instead", "call needs the lease of a job")
 	}
@@ -54,12 +54,12 @@ func (in toQueue) postNamed(q *request, name string, op *boardpb.Enqueue, held *
 	case in.To != nil:
 		queue = *in.To
 	}
-	keys, res, err := q.board.PostNamed(posts.WithJob(q.ctx, jobOf(held, op)), name, queue, op.Items)
+	keys, res, err := q.board.PostNamed(steps.WithPostingJob(q.ctx, jobOf(held, op)), name, queue, op.Items)
 	return postedKeys(keys, res, err, single)
 }
 
-func jobOf(held *lease.Handle, op *boardpb.Enqueue) *posts.Job {
-	return &posts.Job{Lease: held.Ref(), Loop: held.Loop, Step: func(context.Context) string { return op.Step }}
+func jobOf(held *lease.Handle, op *boardpb.Enqueue) *steps.PostingJob {
+	return &steps.PostingJob{Lease: held.Ref(), Loop: held.Loop, Step: func(context.Context) string { return op.Step }}
 }
 
 // isEarly tells whether the board has refused a new child only for now.

@@ -8,8 +8,8 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/subkey"
-	"raftboard/client/triggertext"
+	"raftboard/client/keynames"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
 	"raftboard/transport/inprocess"
@@ -251,7 +251,7 @@ func completeness(queue *wirepb.QueueAnswer, query *wirepb.ResultsQuery, hasWait
 		queue = queue.WithOutdated()
 	}
 	lacking, statuses := queue.Lacking()
-	toCome := triggertext.ToCome(queue)
+	toCome := queuetext.ToCome(queue)
 	o := slices.Concat(jsonform.Obj("all_done", lacking == 0 && toCome == "", "counts", jsonform.Counts(queue.Counts)), jsonform.StillToPost(queue), withdrawn)
 	switch remedy := queue.Withdrawn.GetRemedy(); {
 	case remedy != nil:
@@ -284,7 +284,7 @@ func purgeItems(q *request, in *struct {
 		state = boardpb.LeaseState_LEASE_STATE_PARKED
 	}
 	var total client.Purged
-	for key, after := q.idempotencyKey, ""; ; key = subkey.Next(key) {
+	for key, after := q.idempotencyKey, ""; ; key = keynames.NextSubkey(key) {
 		op := &boardpb.Purge{Pattern: in.Pattern, State: state, Cancelled: in.Cancelled, OlderThanMs: in.OlderThan,
 			KeepResults: in.KeepResults, DryRun: in.DryRun, After: after}
 		res, err := q.bulkCommand(key, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}})

@@ -5,8 +5,7 @@ import (
 	"fmt"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -47,10 +46,10 @@ func (q *request) awaitResults(pattern string, ms *millis) (*wirepb.QueueAnswer,
 			field = "feeders"
 		}
 		return nil, refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Field: field, Counts: queue.Counts, Open: queue.Open,
-			Message: attempttext.Join(message, triggertext.Owed(queue), triggertext.Feeders(queue)), Hint: hint})
+			Message: queuetext.Join(message, queuetext.Owed(queue), queuetext.Feeders(queue)), Hint: hint})
 	case unfinished+queue.Counts.GetDone() == 0:
 		return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "pattern",
-			Message: attempttext.Join("no item on the board matches "+pattern, triggertext.Feeders(queue)),
+			Message: queuetext.Join("no item on the board matches "+pattern, queuetext.Feeders(queue)),
 			Hint:    "check the pattern; without wait_ms, the answer counts the items that were removed"})
 	}
 	return queue, nil

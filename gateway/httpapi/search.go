@@ -8,7 +8,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -146,7 +146,7 @@ func (q *request) queueCounts(board *wirepb.DescribeAnswer, opts client.ReadOpti
 	}
 	own, _, err := q.caller.Client.OwnCredential(q.ctx, q.caller.Actor)
 	for _, pattern := range own.GetKeys() {
-		if slices.ContainsFunc(queues, func(c *boardpb.NamespaceCounts) bool { return keyset.Match(pattern, c.Pattern) }) {
+		if slices.ContainsFunc(queues, func(c *boardpb.NamespaceCounts) bool { return keynames.Match(pattern, c.Pattern) }) {
 			continue // the rows of whole namespaces stand for it
 		}
 		part, _, err := q.board.Queue(q.ctx, pattern, opts)

@@ -13,7 +13,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/subkey"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
@@ -148,7 +148,7 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 			return nil, err
 		}
 		if in.sameEachTime() {
-			ctx = client.WithIdempotencyKey(ctx, subkey.Next(q.idempotencyKey))
+			ctx = client.WithIdempotencyKey(ctx, keynames.NextSubkey(q.idempotencyKey))
 		}
 	default: // the request's own key
 		ctx = inprocess.Patient(q.ctx)

@@ -11,7 +11,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/subkey"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -134,7 +134,7 @@ func releaseListed(q *request, etags map[string]client.ETag, command requeueComm
 	keyOf, idempotencyKey := map[string]string{}, q.idempotencyKey
 	for _, key := range slices.Sorted(maps.Keys(etags)) {
 		items = append(items, &boardpb.Lease{Key: key, Generation: uint64(etags[key])})
-		keyOf[key], idempotencyKey = idempotencyKey, subkey.Next(idempotencyKey)
+		keyOf[key], idempotencyKey = idempotencyKey, keynames.NextSubkey(idempotencyKey)
 	}
 	stale, err := sendForEach(q, items, command, keyOf)
 	total := client.Steered{Changed: uint64(len(items)) - stale, Stale: stale}

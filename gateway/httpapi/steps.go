@@ -3,7 +3,7 @@ package httpapi
 import (
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/fsm/counts"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	wirepb "raftboard/transport/pb"
@@ -80,6 +80,6 @@ func storeSteps(q *request, in *struct {
 		for _, name := range in.Forget {
 			op.Steps = append(op.Steps, &boardpb.StepValue{Name: name})
 		}
-		return q.loops.Do(q.ctx, who, h, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: counts.Report(h.Ref(), totals)})
+		return q.loops.Do(q.ctx, who, h, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: attemptinfo.CountsReport(h.Ref(), totals)})
 	})
 }

@@ -10,7 +10,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/fsm/counts"
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
@@ -67,7 +67,7 @@ func (in *newWait) command(h *lease.Handle) (*boardpb.Command, error) {
 		op.TimeoutMs = new(int64(min(*limit, math.MaxInt64)))
 	}
 	totals, err := parseCounts(in.Counts, in.Rising)
-	return &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: op}, WithReport: counts.Report(h.Ref(), totals)}, err
+	return &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: op}, WithReport: attemptinfo.CountsReport(h.Ref(), totals)}, err
 }
 
 func waitFor(q *request, in *newWait) (jsonform.Object, error) {

@@ -9,7 +9,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/transport/inprocess"
@@ -189,7 +189,7 @@ func (q *request) requireUnique(key string) error {
 		}
 		space = nil
 		for _, ns := range board.GetHead().GetSettings().GetNamespaces() {
-			if keyset.Match(ns.Pattern, key) {
+			if keynames.Match(ns.Pattern, key) {
 				space = ns
 			}
 		}

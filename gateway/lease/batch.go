@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
-	"raftboard/client/subkey"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/inprocess"
 )
@@ -108,7 +108,7 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 // commands, so each gets its own idempotency key, which is derived from the caller's.
 func (ls *Loops) awaitBatch(ctx context.Context, who Caller, req Request, count int) (Batch, error) {
 	waiter, rest := who, who
-	waiter.Key, rest.Key = subkey.Branch(who.Key, "wait"), subkey.Branch(who.Key, "rest")
+	waiter.Key, rest.Key = keynames.BranchSubkey(who.Key, "wait"), keynames.BranchSubkey(who.Key, "rest")
 	first, res, err := ls.acquire(ctx, waiter, req, nil)
 	switch {
 	case err != nil:

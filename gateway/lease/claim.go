@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/client/subkey"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/testing/planted"
@@ -194,9 +194,9 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 		case err != nil:
 			return nil, err
 		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try cancelled the wait
-			c.key = subkey.Next(c.key)
+			c.key = keynames.NextSubkey(c.key)
 		case !lostToCleanUp && !c.keepRenewed(ctx, res): // the clean-up of an earlier claim has given the lease back
-			c.key = subkey.Next(c.key)
+			c.key = keynames.NextSubkey(c.key)
 			lostToCleanUp = true
 		default:
 			return res, nil

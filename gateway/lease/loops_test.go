@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
-	"raftboard/client/subkey"
+	"raftboard/client/keynames"
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -219,7 +219,7 @@ func TestClaimsOfOnePrincipalUseUpNeitherKeysNorLoops(t *testing.T) {
 					if len(grants) != 1 {
 						return fmt.Errorf("no grant: %v, %w", res, err)
 					}
-					last[w], who.Key = grants[0].Handle, subkey.Next(who.Key)
+					last[w], who.Key = grants[0].Handle, keynames.NextSubkey(who.Key)
 					if _, err := f.Release(t.Context(), who, last[w], true); err != nil {
 						return err
 					}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"raftboard/client"
-	"raftboard/fsm/logtail"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
@@ -88,8 +88,8 @@ func placeLogs(ctx context.Context, b *client.Board, reports []Report, ending bo
 	return attempts, sideBySide(len(reports), func(i int) error {
 		err := reports[i].placeLog(ctx, b, ending)
 		for j, piece := range attempts[i].Output {
-			tailStart := max(logtail.End(piece), boardpb.LogTailBytes) - boardpb.LogTailBytes
-			attempts[i].Output[j] = logtail.From(piece, tailStart)
+			tailStart := max(attemptinfo.OutputEnd(piece), boardpb.LogTailBytes) - boardpb.LogTailBytes
+			attempts[i].Output[j] = attemptinfo.OutputFrom(piece, tailStart)
 		}
 		// Two errors are ignored. A final refusal must not stop a lease from ending. And if the item was
 		// removed, the board will refuse its report later, without failing the other reports.

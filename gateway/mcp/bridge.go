@@ -14,7 +14,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/profile"
-	"raftboard/client/worker/secrets"
+	"raftboard/client/worker/joblog"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/toolset"
@@ -56,7 +56,7 @@ func (b Bridge) mask(text string) string {
 	} else if token == "" && b.Client.TokenFunc != nil {
 		token, _ = b.Client.TokenFunc()
 	}
-	return secrets.Find(os.Environ(), token).Mask(text)
+	return joblog.FindSecrets(os.Environ(), token).Mask(text)
 }
 
 // Serve answers requests until in or ctx ends, and then gives the agent's leases back. It outlives

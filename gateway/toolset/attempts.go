@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/modeltext"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/internal/concurrent"
@@ -37,7 +37,7 @@ func showLog(ctx context.Context, a *Agent, in claimsInput) (*client.Observation
 	}); err != nil {
 		return nil, err
 	}
-	shown := attempttext.Shown(log)
+	shown := queuetext.Shown(log)
 	if shown == nil && len(log.Attempts) == 0 {
 		return ok("Nobody has claimed %s yet, so it has no log.", in.Log)
 	}
@@ -46,7 +46,7 @@ func showLog(ctx context.Context, a *Agent, in claimsInput) (*client.Observation
 		rows.add("- generation %d: %s", attempt.Generation, describeAttempt(attempt))
 	}
 	if len(log.Sums) > 0 {
-		rows.add("all attempts together: %s", attempttext.Counts(log.Sums))
+		rows.add("all attempts together: %s", queuetext.Counts(log.Sums))
 	}
 	out.add("The attempts at %s, the newest first:\n%s", in.Log, modeltext.Fence(rows.String()))
 	out = append(out, describeLandings(why)...)
@@ -54,21 +54,21 @@ func showLog(ctx context.Context, a *Agent, in claimsInput) (*client.Observation
 		return ok("%s\nThe board does not list generation %d.", out, in.Generation)
 	}
 	text := logText(log)
-	notes := attempttext.Caveats(shown)
+	notes := queuetext.Caveats(shown)
 	if end := endWithin(text, logBytes); len(end) < len(text) {
 		out.add("The end of the log of generation %d, without the %d bytes before it:\n%s", log.Generation, len(text)-len(end), modeltext.Fence(end))
 	} else if text != "" {
 		out.add("The log of generation %d:\n%s", log.Generation, modeltext.Fence(text))
 	} else if len(notes) == 0 {
-		notes = append(notes, attempttext.Silence(shown))
+		notes = append(notes, queuetext.Silence(shown))
 	}
 	if len(notes) > 0 {
-		out.add("About generation %d: %s.", log.Generation, attempttext.Join(notes...))
+		out.add("About generation %d: %s.", log.Generation, queuetext.Join(notes...))
 	}
 	if log.LogsOff {
 		out.add("This board stores no output. Your user can ask an operator to turn on its setting keep_logs.")
 	}
-	if earlier := attempttext.LastToPrint(log); earlier != nil {
+	if earlier := queuetext.LastToPrint(log); earlier != nil {
 		out.add("For an earlier log, call bb_claims with log %s and generation %d", in.Log, earlier.Generation)
 	}
 	return ok("%s", out)
@@ -78,7 +78,7 @@ func logText(log *wirepb.LogsAnswer) string {
 	var text strings.Builder
 	for _, piece := range log.Pieces {
 		if piece.Dropped > 0 {
-			fmt.Fprintf(&text, "\n%s\n", attempttext.Gap(piece))
+			fmt.Fprintf(&text, "\n%s\n", queuetext.Gap(piece))
 		}
 		text.WriteString(piece.Text)
 	}
@@ -107,14 +107,14 @@ func startWithin(text string, room int) string {
 
 // describeAttempt describes an attempt in one line. The line has text from a job, so the caller must mark it as quoted text.
 func describeAttempt(attempt *wirepb.AttemptRow) string {
-	return startWithin(attempttext.Join(attempttext.Course(attempt), attempttext.Latest(attempt)), attemptBytes)
+	return startWithin(queuetext.Join(queuetext.Course(attempt), queuetext.Latest(attempt)), attemptBytes)
 }
 
 // describeSums words the counts that jobs have reported. The caller quotes the line, because jobs
 // choose the names of their counts.
 func describeSums(queue *wirepb.QueueAnswer) (out lines) {
 	if len(queue.GetSums()) > 0 {
-		out.add("all attempts together: %s", startOf(attempttext.Counts(queue.Sums), sumsBytes))
+		out.add("all attempts together: %s", startOf(queuetext.Counts(queue.Sums), sumsBytes))
 	}
 	return out
 }

@@ -9,9 +9,8 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/modeltext"
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
@@ -140,7 +139,7 @@ func describeCounts(queue *wirepb.QueueAnswer) string {
 		text += fmt.Sprintf("; %d assigned to others", queue.GetForOthers())
 	}
 	if queue.GetOwed() > 0 {
-		text += "; " + triggertext.Owed(queue) + ", so ask your user to purge finished items or raise max_board_bytes"
+		text += "; " + queuetext.Owed(queue) + ", so ask your user to purge finished items or raise max_board_bytes"
 	}
 	if queue.GetOpen() {
 		text += "; the queue is open, so more work is coming"
@@ -294,7 +293,7 @@ func describeItem(row *wirepb.LeaseRow, renewed bool) string {
 		line += ", because a result of " + source + " is outdated"
 	}
 	if l.Wait != "" {
-		line += ", its job " + attempttext.Suspended(l)
+		line += ", its job " + queuetext.Suspended(l)
 	}
 	if l.HasAttachments {
 		line += ", with input files"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -46,7 +46,7 @@ func (w *feederWait) count(ctx context.Context, a *Agent, b *client.Board, await
 		return queue, err
 	}
 	feeds := func(l *boardpb.Lease) bool {
-		return slices.ContainsFunc(queue.Feeders.Patterns, func(pattern string) bool { return keyset.Match(pattern, l.Key) })
+		return slices.ContainsFunc(queue.Feeders.Patterns, func(pattern string) bool { return keynames.Match(pattern, l.Key) })
 	}
 	// Take the held item that is a feeder, or else the first one.
 	w.own = held[max(0, slices.IndexFunc(held, feeds))].Key

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
+	"raftboard/client/keynames"
 	"raftboard/client/modeltext"
-	"raftboard/client/subkey"
+	"raftboard/client/queuetext"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
@@ -100,7 +100,7 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		}
 		res, err = a.Loops.Complete(ctx, a.Caller, h, op)
 		// An offer is a result that the board has stored, but that does not complete the item yet.
-		if err == nil && attempttext.Offered(res) {
+		if err == nil && queuetext.Offered(res) {
 			return ok("%s%s", offeredText(h.Key), a.uncitedInResult(ctx, h.Key, in))
 		}
 		text = "completed " + h.Key
@@ -180,7 +180,7 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 	res, err := store(a.Caller, key)
 	if in.ResultsKey == "" && client.CodeOf(err) == boardpb.Code_CODE_BAD_KEY { // partialKey made too long a key, so use the item's own
 		who := a.Caller
-		who.Key = subkey.Next(who.Key) // a second write needs an idempotency key of its own
+		who.Key = keynames.NextSubkey(who.Key) // a second write needs an idempotency key of its own
 		res, err = store(who, h.Key)
 	}
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/modeltext"
+	"raftboard/client/queuetext"
 	"raftboard/fsm/landnote"
 	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
@@ -23,8 +23,8 @@ func landingLines(l *wirepb.Landing, room int) string {
 		return ""
 	}
 	const bytesPerFile = 50
-	text := startWithin(attempttext.Landing(l, room/bytesPerFile), max(room, attemptBytes))
-	if command := attempttext.ShowSaved(l, hint.POSIX); command != "" {
+	text := startWithin(queuetext.Landing(l, room/bytesPerFile), max(room, attemptBytes))
+	if command := queuetext.ShowSaved(l, hint.POSIX); command != "" {
 		text += "\nto see the work: " + command
 	}
 	return "\n" + indent(text)
@@ -38,7 +38,7 @@ func describeLandings(why *wirepb.WhyAnswer) (out lines) {
 			rows.add("and %s", counted(uint64(len(why.Landings)-i), "earlier attempt"))
 			break
 		}
-		rows.add("- %s%s", attempttext.AttemptOf(l, why), landingLines(l, previewBytes))
+		rows.add("- %s%s", queuetext.AttemptOf(l, why), landingLines(l, previewBytes))
 	}
 	if len(rows) > 0 {
 		out.add("Their changes:\n%s", modeltext.Fence(rows.String()))
@@ -57,7 +57,7 @@ func heldUpRemark(ctx context.Context, b *client.Board, pattern string) string {
 	return fmt.Sprintf("\n%s cannot land now. To see why, call bb_claims with keys [%q].", counted(found.Total, "item"), found.Rows[0].Key)
 }
 
-func offeredText(key string) string { return "offered " + key + "; " + attempttext.AfterOffer + "." }
+func offeredText(key string) string { return "offered " + key + "; " + queuetext.AfterOffer + "." }
 
 // hasOffered tells whether a held item has offered its changes, and only waits for its agent to
 // stop. It asks the board only if the row has a landing.

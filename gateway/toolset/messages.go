@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/keynames"
 	"raftboard/client/modeltext"
 	"raftboard/client/readmarks"
-	"raftboard/client/recipient"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fence"
 	wirepb "raftboard/transport/pb"
@@ -48,7 +48,7 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 	if len(in.To) == 0 && in.ReplyTo <= 0 {
 		return nil, badInput("the message is for nobody: give to, or reply_to; bb_claims shows who is here")
 	}
-	to := recipient.Parse(in.To)
+	to := keynames.ParseRecipients(in.To)
 	if slices.Contains(to.Names, client.Human) && strings.TrimSpace(in.Text) != "" {
 		in.Text = a.withItem(in.Text)
 	}

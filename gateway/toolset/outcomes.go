@@ -11,12 +11,11 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/modeltext"
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/reasons"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/fence"
 	"raftboard/transport/inprocess"
@@ -215,7 +214,7 @@ func patternSummary(ctx context.Context, b *client.Board, in claimsInput) (strin
 	if queue.GetStuck() > 0 {
 		summary += fmt.Sprintf("; %d of the blocked ones cannot run until you call bb_steer", queue.Stuck)
 	}
-	if feeders := triggertext.Feeders(in.feeders.last); feeders != "" {
+	if feeders := queuetext.Feeders(in.feeders.last); feeders != "" {
 		summary += "; " + feeders
 	}
 	if sums := describeSums(queue); len(sums) > 0 {
@@ -312,7 +311,7 @@ func reasonForModel(reason string) string {
 	if strings.Contains(reason, "\n") {
 		return reason
 	}
-	return reasons.Line(reason)
+	return attemptinfo.ReasonLine(reason)
 }
 
 func describeOutcome(item *wirepb.ItemResult, room int) string {
@@ -341,7 +340,7 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 		line += blockedBy(item.BlockedBy)
 	}
 	if len(item.Sums) > 0 && item.Status != boardpb.ItemStatus_ITEM_STATUS_HELD { // a held item shows its progress below instead
-		line += " (" + attempttext.Counts(item.Sums) + ")"
+		line += " (" + queuetext.Counts(item.Sums) + ")"
 	}
 	if mark := cmp.Or(item.ResultMark, item.InputMark); mark != nil {
 		line += " [" + marktext.Sentence(mark) + "]"

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/transport/inprocess"
@@ -120,7 +120,7 @@ func (a *Agent) warnOfPauses(ctx context.Context, items []*boardpb.Item) (out li
 	var paused []string
 	for _, row := range rules.GetRules() {
 		pattern := row.GetRule().GetPattern()
-		if row.GetRule().Stops() && slices.ContainsFunc(items, func(item *boardpb.Item) bool { return keyset.Match(pattern, item.Key) }) {
+		if row.GetRule().Stops() && slices.ContainsFunc(items, func(item *boardpb.Item) bool { return keynames.Match(pattern, item.Key) }) {
 			out = append(out, warnOfBudget(row.Rule)...)
 			if row.Rule.Paused {
 				paused = append(paused, pattern)

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/modeltext"
+	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fence"
 	wirepb "raftboard/transport/pb"
@@ -52,7 +52,7 @@ func (a *Agent) describeTeam(ctx context.Context, principal func() (string, erro
 			// List the worker processes that are failing or pausing after failures. That includes those under the
 			// caller's own name, because a lead agent may share its name with its workers.
 			if p.BackingOff || len(p.FailingSlots) > 0 || p.RestsMs > 0 {
-				failing.add("- %s on %s %s", row.Name, attempttext.Where(p.Process), attempttext.Trouble(p))
+				failing.add("- %s on %s %s", row.Name, queuetext.Where(p.Process), queuetext.Trouble(p))
 			}
 		}
 		if row.Status == "gone" && row.Name != me {
@@ -77,7 +77,7 @@ func describeWaits(waits *wirepb.RetryWaits) (out lines) {
 	var rows lines
 	var pauses, ridesOut bool
 	for _, w := range waits.GetGroups() {
-		rows.add("- %s; %s", attempttext.Waiting(w), attempttext.LastFailure(w))
+		rows.add("- %s; %s", queuetext.Waiting(w), queuetext.LastFailure(w))
 		pauses = pauses || w.Pausing > 0
 		ridesOut = ridesOut || w.RidesOut // the items' last attempts wait for an outage to end
 	}
@@ -97,7 +97,7 @@ func describeWaits(waits *wirepb.RetryWaits) (out lines) {
 // has succeeded, so a failed read is no error and only leaves the note out.
 func (a *Agent) describePausingSlots(ctx context.Context, pattern string) (out lines) {
 	workers, _, _ := a.board().Workers(ctx, &wirepb.WorkersQuery{Pattern: pattern, WindowMs: 1000, Limit: 1000}, client.ReadOptions{})
-	if text := attempttext.PausingSlots(workers); text != "" {
+	if text := queuetext.PausingSlots(workers); text != "" {
 		out.add("Note that %s. Wait, or ask a person for that restart.", text)
 	}
 	return out

@@ -3,9 +3,9 @@ package schedule
 import (
 	"slices"
 
-	"raftboard/fsm/duetime"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/fsm/triggerinfo"
 )
 
 const timesShown = 3
@@ -25,23 +25,23 @@ func StatusOf(b *state.Board, t *boardpb.Trigger, nowMs int64) (s Status) {
 	}
 	due, refusal := parse(t.Schedule)
 	if refusal != nil {
-		return Status{HeldUp: duetime.HeldUpUnreadable, HeldUpSinceMs: p.MarkMs}
+		return Status{HeldUp: triggerinfo.HeldUpUnreadable, HeldUpSinceMs: p.MarkMs}
 	}
 	from := handledThrough(p, nowMs)
 	switch oldest := due.next(from); {
 	// Nothing is due yet, so nothing is held up.
 	case oldest > nowMs:
 	case p.WaitsFor(b.Lease(p.LastItem)):
-		s.HeldUp, s.HeldUpSinceMs = duetime.HeldUpByLastItem, oldest
+		s.HeldUp, s.HeldUpSinceMs = triggerinfo.HeldUpByLastItem, oldest
 	case p.NoRoom:
-		s.HeldUp, s.HeldUpSinceMs = duetime.HeldUpByFullBoard, oldest
+		s.HeldUp, s.HeldUpSinceMs = triggerinfo.HeldUpByFullBoard, oldest
 	}
 	for at := due.next(max(from, nowMs)); at != never && len(s.Next) < timesShown; at = due.next(at) {
 		// A time that was already posted under a wrong clock will not be posted again, so its whole span is skipped.
 		if i := slices.IndexFunc(p.Posted, func(span *boardpb.DueSpan) bool { return span.FirstMs <= at && at <= span.LastMs }); i >= 0 {
 			at = p.Posted[i].LastMs
 		} else {
-			s.Next = append(s.Next, duetime.Text(at, due.offsetSeconds(at)))
+			s.Next = append(s.Next, triggerinfo.DueText(at, due.offsetSeconds(at)))
 		}
 	}
 	return s

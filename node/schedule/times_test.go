@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/fsm/duetime"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/triggerinfo"
 )
 
 func timesOf(t testing.TB, expression, zone string) times {
@@ -40,7 +40,7 @@ func TestNextTimes(t *testing.T) {
 		due, at := timesOf(t, c.cron, c.zone), after.UnixMilli()
 		for want := range strings.FieldsSeq(c.want) {
 			at = due.next(at)
-			if got := duetime.Text(at, due.offsetSeconds(at)); got != want {
+			if got := triggerinfo.DueText(at, due.offsetSeconds(at)); got != want {
 				t.Errorf("%s: got %s, want %s", name, got, want)
 			}
 		}
@@ -61,7 +61,7 @@ func TestADailyJobIsDueOnceOnEveryDay(t *testing.T) {
 			for range 400 {
 				next := due.next(at)
 				if dayOf(next) != dayOf(at)+1 {
-					t.Fatalf("%s in %s: %s follows %s", expression, zone, duetime.Text(next, 0), duetime.Text(at, 0))
+					t.Fatalf("%s in %s: %s follows %s", expression, zone, triggerinfo.DueText(next, 0), triggerinfo.DueText(at, 0))
 				}
 				at = next
 			}

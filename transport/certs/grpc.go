@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/peer"
 
-	"raftboard/transport/samecluster"
+	"raftboard/transport/egress"
 )
 
 // client is what a gRPC connection is dialled with.
@@ -102,8 +102,8 @@ func (s *server) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, 
 			failed: func(err error) { s.failed(raw.RemoteAddr(), err) }})
 	}
 	conn, info, err := s.TransportCredentials.ServerHandshake(Look(raw, true, true))
-	if checked, is := raw.(*samecluster.Conn); is && checked.Refused {
-		err = samecluster.ErrOther
+	if checked, is := raw.(*egress.AcceptedConn); is && checked.Refused {
+		err = egress.ErrOtherCluster
 	}
 	if err != nil {
 		if tells(err) {

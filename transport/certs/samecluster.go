@@ -3,7 +3,7 @@ package certs
 import (
 	"crypto/tls"
 
-	"raftboard/transport/samecluster"
+	"raftboard/transport/egress"
 )
 
 // forOwnCluster makes config turn away callers that ask for another cluster; a caller can name a cluster in its TLS hello. Such a
@@ -11,9 +11,9 @@ import (
 func forOwnCluster(config *tls.Config) *tls.Config {
 	certificate := config.GetCertificate
 	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		// This package wraps each connection in an opening. The check applies only if a samecluster.Conn is inside.
+		// This package wraps each connection in an opening. The check applies only if a egress.AcceptedConn is inside.
 		inner := hello.Conn.(*opening).Conn
-		if conn, knowsCluster := inner.(*samecluster.Conn); knowsCluster && !conn.Admits(hello) {
+		if conn, knowsCluster := inner.(*egress.AcceptedConn); knowsCluster && !conn.Admits(hello) {
 			return nil, nil
 		}
 		return certificate(hello)

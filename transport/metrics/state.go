@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	fsmstate "raftboard/fsm/state"
 	"raftboard/node"
@@ -134,7 +134,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 		o.board(name, t)
 		o.boardCounters(name, t)
 		o.budgets(name, view.Board(name))
-		for _, sum := range attemptreads.SumsOf(view.Board(name), "**") {
+		for _, sum := range insight.SumsOf(view.Board(name), "**") {
 			o.gauge("raftboard_job_counts", "What jobs have counted for the items on the board; at most 64 names.", sum.Value, "board", name, "name", sum.Name)
 		}
 	}

@@ -8,7 +8,7 @@ import pytest
 
 from raftboard._masking import masked, secrets_in_environment
 
-CASES = json.loads((Path(__file__).parents[3] / "client/worker/secrets/testdata/cases.json").read_bytes())
+CASES = json.loads((Path(__file__).parents[3] / "client/worker/joblog/testdata/secrets.json").read_bytes())
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])

@@ -19,7 +19,7 @@ import raftboard
 from raftboard import PauseWorker, RetryAfter, WorkSummary, _reporter
 
 work = test_attempts.work
-BARS = json.loads((Path(__file__).parents[3] / "client/worker/redraw/testdata/cases.json").read_text("utf-8"))
+BARS = json.loads((Path(__file__).parents[3] / "client/worker/joblog/testdata/redraw.json").read_text("utf-8"))
 
 
 def pauses_once(lease):

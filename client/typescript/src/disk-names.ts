@@ -1,5 +1,5 @@
 // Checks the names of attached files before they are downloaded. Windows forbids some names, and many disks treat names that differ
-// only in case or Unicode form as one, so that a file would replace another. The rules are those of client/worker/diskname.
+// only in case or Unicode form as one, so that a file would replace another. The rules are those of client/worker/workpath.
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";

@@ -176,7 +176,7 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
 
   test("it masks the same secrets as Go", async () => {
     const { masked, secretsIn } = await internal("masking");
-    for (const one of JSON.parse(fromRoot("client/worker/secrets/testdata/cases.json"))) {
+    for (const one of JSON.parse(fromRoot("client/worker/joblog/testdata/secrets.json"))) {
       const got = masked([...one.masked, ...one.shown].join("|"), secretsIn(one.environment));
       assert.deepEqual(got.split("|"), [...one.masked.map(() => "***"), ...one.shown]);
     }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"syscall"
 
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -96,8 +96,8 @@ func (w *walker) visit(f File, info fs.FileInfo, above []string) (err error) {
 		}
 	}
 	switch {
-	case len(w.files) == attachname.MaxFiles && !info.IsDir(), w.links > attachname.MaxFiles:
-		return w.asError(refusal(boardpb.Code_CODE_TOO_LARGE, "pack them into an archive, and attach that", "%q is past the limit of %d files", shown, attachname.MaxFiles))
+	case len(w.files) == filelist.MaxFiles && !info.IsDir(), w.links > filelist.MaxFiles:
+		return w.asError(refusal(boardpb.Code_CODE_TOO_LARGE, "pack them into an archive, and attach that", "%q is past the limit of %d files", shown, filelist.MaxFiles))
 	case info.IsDir():
 		return w.visitChildren(f, append(above, f.below))
 	case f.Name == "":

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/fsm/logtail"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -328,7 +328,7 @@ func (l *Log) returned(p parcel, done bool) {
 	}
 	for _, piece := range p.report.GetOutput() {
 		s := l.stream(piece.Stdout)
-		s.sent = max(s.sent, logtail.End(piece))
+		s.sent = max(s.sent, attemptinfo.OutputEnd(piece))
 	}
 	l.lastSent = l.lastSent || p.report.GetLast()
 	if !p.partial {

@@ -9,15 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/client/worker/secrets"
-	"raftboard/fsm/logtail"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 )
 
 // unlinked is a reporter that never sends.
 func unlinked() *Reporter {
-	list := secrets.Find(nil, "SECRET-ONE", "ONE-AND-MORE", "ABABABAB")
-	return NewReporter(Link{Start: func(func(context.Context)) {}, Secrets: func() secrets.List { return list }})
+	list := FindSecrets(nil, "SECRET-ONE", "ONE-AND-MORE", "ABABABAB")
+	return NewReporter(Link{Start: func(func(context.Context)) {}, Secrets: func() Secrets { return list }})
 }
 
 // maskSoFar takes the lock, as a report does, because the timer of a progress bar may write meanwhile.
@@ -48,7 +47,7 @@ func TestMaskingDoesNotDependOnHowTheOutputIsSplit(t *testing.T) {
 		}
 		report, _ := l.Ride(false)
 		for stdout, text := range printed {
-			if got := textOf(logtail.Stream(report.Output, stdout)); got != list.Mask(text) {
+			if got := textOf(attemptinfo.LogStream(report.Output, stdout)); got != list.Mask(text) {
 				t.Fatalf("%q became %q", text, got)
 			}
 		}

@@ -3,9 +3,7 @@ package joblog
 import (
 	"slices"
 
-	"raftboard/client/worker/redraw"
-	"raftboard/client/worker/secrets"
-	"raftboard/fsm/logtail"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -26,7 +24,7 @@ type stream struct {
 	written, taken uint64 // how many bytes the job has printed, and how many of them are masked
 	end, sent      uint64 // how many bytes there are after masking, and how many of them the board has
 	midLine        bool
-	bars           redraw.Filter // holds back the states of progress bars before they reach raw
+	bars           RedrawFilter // holds back the states of progress bars before they reach raw
 }
 
 // turn says how far one stream had got when the other went on.
@@ -51,7 +49,7 @@ func (o *output) write(stdout bool, p []byte) {
 	s.written += uint64(len(p))
 	s.midLine = p[len(p)-1] != '\n'
 	// Only the last keep bytes are needed. raw may grow to twice that before the older bytes are dropped, which saves copying.
-	keep := boardpb.LogTailBytes + o.margin + secrets.ColorBytes
+	keep := boardpb.LogTailBytes + o.margin + ColorBytes
 	if p = lastOf(p, keep); len(p) == keep || len(s.raw)+len(p) > 2*keep {
 		s.raw = append(s.raw[:0], lastOf(s.raw, keep-len(p))...)
 	}
@@ -67,7 +65,7 @@ func (o *output) write(stdout bool, p []byte) {
 func lastOf(p []byte, n int) []byte { return p[max(0, len(p)-n):] }
 
 // mask moves new bytes to the tail. While more may come, it leaves those that could be the start of a secret.
-func (o *output) mask(list secrets.List, more bool) {
+func (o *output) mask(list Secrets, more bool) {
 	if o.stdout.taken == o.stdout.written && o.stderr.taken == o.stderr.written {
 		return
 	}
@@ -89,14 +87,14 @@ func (o *output) mask(list secrets.List, more bool) {
 			piece := &boardpb.Output{Stdout: t.stdout, Offset: s.end + from - s.taken, Data: text.Masked(int(from-start), int(to-start))}
 			pieces = append(pieces, piece)
 			s.taken = to
-			s.end = logtail.End(piece)
+			s.end = attemptinfo.OutputEnd(piece)
 		}
 	}
-	o.tail = logtail.Append(o.tail, pieces...)
+	o.tail = attemptinfo.AppendLog(o.tail, pieces...)
 	o.turns = slices.DeleteFunc(o.turns, func(t turn) bool { return t.until <= o.stream(t.stdout).taken })
 	// Keep enough raw bytes to find a secret that goes on in the next write. Color codes inside a secret make it longer.
 	for _, s := range []*stream{&o.stdout, &o.stderr} {
-		kept := lastOf(s.raw, 2*(o.margin+secrets.ColorBytes))
+		kept := lastOf(s.raw, 2*(o.margin+ColorBytes))
 		needsRoomForColors := more && slices.Contains(kept, '\x1b')
 		if !needsRoomForColors {
 			kept = lastOf(kept, 2*o.margin)
@@ -108,7 +106,7 @@ func (o *output) mask(list secrets.List, more bool) {
 // unsent is the part of the tail that the board lacks.
 func (o *output) unsent(withStdout bool) (pieces []*boardpb.Output) {
 	for _, piece := range o.tail {
-		if piece = logtail.From(piece, o.stream(piece.Stdout).sent); len(piece.Data) > 0 && (withStdout || !piece.Stdout) {
+		if piece = attemptinfo.OutputFrom(piece, o.stream(piece.Stdout).sent); len(piece.Data) > 0 && (withStdout || !piece.Stdout) {
 			pieces = append(pieces, piece)
 		}
 	}
@@ -140,7 +138,7 @@ func newest(pieces []*boardpb.Output, bytes int) (out []*boardpb.Output) {
 	for _, piece := range slices.Backward(pieces) {
 		if before, seen := used[piece.Stdout]; !seen || before < bytes {
 			n := min(bytes-before, len(piece.Data))
-			out = append(out, logtail.From(piece, logtail.End(piece)-uint64(n)))
+			out = append(out, attemptinfo.OutputFrom(piece, attemptinfo.OutputEnd(piece)-uint64(n)))
 			used[piece.Stdout] = before + n
 		}
 	}

@@ -9,8 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/client/worker/secrets"
-	"raftboard/fsm/logtail"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/transfer"
 )
@@ -36,7 +35,7 @@ type Link struct {
 	// Send returns an error if the report should be repeated later, and otherwise the answer, which may be a refusal.
 	Send    func(context.Context, *boardpb.Report) (*boardpb.Result, error)
 	Start   func(func(context.Context)) // runs a task, whose context ends with the client
-	Secrets func() secrets.List
+	Secrets func() Secrets
 }
 
 // Reporter sends one report a second for all attempts that have news. It has no goroutine while none has.
@@ -271,7 +270,7 @@ func shed(due []candidate) []candidate {
 			l.returned(parcel{changes: l.changes}, true) // this drops the log, by counting all of it as delivered
 			due[i].log = nil
 		} else if bytes > maxEndedBytes {
-			l.tail = logtail.Append(nil, newest(l.tail, lastWords)...)
+			l.tail = attemptinfo.AppendLog(nil, newest(l.tail, lastWords)...)
 			due[i].bytes = min(c.bytes, sizeOf(l.tail))
 		}
 		l.mu.Unlock()

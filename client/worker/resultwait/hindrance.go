@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
@@ -48,7 +48,7 @@ func (w *waiter) whereSuspended(ctx context.Context) string {
 	if got.GetLease().GetWait() == "" {
 		return ""
 	}
-	return "the job of " + w.key + " " + attempttext.Suspended(got.Lease)
+	return "the job of " + w.key + " " + queuetext.Suspended(got.Lease)
 }
 
 func (w *waiter) notYet(field, message string, advice *boardpb.Wording) *boardpb.Result {

@@ -8,8 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-
-	"raftboard/client/worker/posts"
 )
 
 // ErrFinal marks an error of a wait that every attempt would meet, so its item is to be parked.
@@ -59,7 +57,7 @@ func WaitHeldUp(name string) string {
 
 // CheckInheritedWait refuses a wait that cannot work in the job for which a worker has started this process.
 func CheckInheritedWait(name string) error {
-	switch step := os.Getenv(posts.StepVariable); {
+	switch step := os.Getenv(StepVariable); {
 	case step != "":
 		return WaitInStep(name, step)
 	case os.Getenv("RAFTBOARD_BATCH_ITEM") != "":

@@ -5,8 +5,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"raftboard/client/worker/diskname"
 )
 
 // Names lists the paths under which a file is locked: the one that Resolve gives, and for a symbolic link also its
@@ -24,7 +22,7 @@ func Names(dir, path string) []string {
 	}
 	top, second := resolve(dir, followed)
 	if top != "" {
-		second = diskname.AsOnDisk(top, second)
+		second = AsOnDisk(top, second)
 	}
 	return slices.Compact([]string{first, second})
 }
@@ -47,7 +45,7 @@ func WithTargets(paths []string) []string {
 		if !inTree {
 			continue
 		}
-		name = diskname.AsOnDisk(top, name)
+		name = AsOnDisk(top, name)
 		if filepath.Join(top, name) != full && !slices.Contains(all, name) {
 			all = append(all, name)
 			followed[i] = name

@@ -269,7 +269,7 @@ func team() []Mutant {
 			Workloads: locks, Nemeses: faults, Fires: list("K5"), Driver: Sim},
 		{Name: "M58", What: "a lock for no item never expires", Where: "fsm/board/lock_path.go",
 			Workloads: locks, Nemeses: faults, Fires: list("K6"), Driver: Sim},
-		{Name: "M59", What: "an inbox skips the message after its read position", Where: "fsm/inbox/reader.go",
+		{Name: "M59", What: "an inbox skips the message after its read position", Where: "fsm/transcript/inbox_reader.go",
 			Workloads: locks, Nemeses: faults, Fires: list("U7"), Driver: Sim},
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/blob"
@@ -84,7 +84,7 @@ func randomID() string {
 	return hex.EncodeToString(id[:])
 }
 
-func isID(text string) bool { return attachname.IsHex(text, 32) }
+func isID(text string) bool { return filelist.IsHex(text, 32) }
 
 // isClusterID recognises a UUID, to which a recovery may have added ".r" and its time.
 func isClusterID(name string) bool {

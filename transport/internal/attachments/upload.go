@@ -13,8 +13,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/attachname"
 	"raftboard/fsm/board"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/concurrent"
@@ -76,7 +76,7 @@ func (u *upload) progress() *wirepb.UploadResponse {
 
 // Upload stores a file, or a piece of one.
 func (s *Service) Upload(ctx context.Context, actor *boardpb.Actor, start *wirepb.UploadStart, body io.Reader, send func(*wirepb.UploadResponse) error) *boardpb.Result {
-	if err := attachname.Check(start.GetName()); err != nil {
+	if err := filelist.CheckName(start.GetName()); err != nil {
 		return refusal.BadField("name", err.Error(), "give the file another name")
 	}
 	if where := board.UnknownIn(start); where != "" {
@@ -348,7 +348,7 @@ func (u *upload) removeIfDiscarded(ctx context.Context) {
 	if err == nil && view.Upload(u.at.upload) == nil {
 		// The state machine records the upload again, unless it has become a file. The hash of all zeros matches no content, so
 		// no other stream can finish the upload meanwhile.
-		again := &boardpb.UploadBegin{Id: u.at.upload, Owner: u.at.owner, Principal: u.record.Principal, Sha256: strings.Repeat("0", attachname.HashDigits)}
+		again := &boardpb.UploadBegin{Id: u.at.upload, Owner: u.at.owner, Principal: u.record.Principal, Sha256: strings.Repeat("0", filelist.HashDigits)}
 		_, _ = u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadBegin{UploadBegin: again}}) // the view shows what came of it
 		u.discard(ctx)
 		view, err = u.s.freshView(ctx)

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"raftboard/fsm"
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/platform"
@@ -151,7 +151,7 @@ func (s *Schedule) pruneAttached() error {
 	}
 	for _, entry := range entries {
 		name := entry.Name()
-		isOwn := attachname.IsHex(name, attachname.HashDigits) || strings.HasSuffix(name, listSuffix)
+		isOwn := filelist.IsHex(name, filelist.HashDigits) || strings.HasSuffix(name, listSuffix)
 		if isOwn && !needed[name] {
 			err = errors.Join(err, os.Remove(s.attachedPath(name)))
 		}

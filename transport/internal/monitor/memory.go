@@ -3,7 +3,6 @@ package monitor
 import (
 	"fmt"
 
-	"raftboard/client/jsonform"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/units"
@@ -39,7 +38,7 @@ func budgetWarnings(m *wirepb.MemoryBudget, boards []*wirepb.BoardRow) (warnings
 
 // largestBoardAdvice continues the warning about a budget. It is "" if the caller sees no board that takes any of it.
 func largestBoardAdvice(boards []*wirepb.BoardRow, size func(*wirepb.BoardRow) uint64) string {
-	largest := jsonform.LargestBoard(boards, size)
+	largest := wirepb.LargestBoard(boards, size)
 	if largest == nil {
 		return ""
 	}

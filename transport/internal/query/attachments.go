@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/attachname"
 	"raftboard/fsm/board"
+	"raftboard/fsm/filelist"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -48,7 +48,7 @@ func readAttachments(b *state.Board, q *wirepb.AttachmentsQuery, answer *wirepb.
 		answer.Answer = &wirepb.ReadResponse_Attachments{Attachments: filesOfJob(b, item, q.After)}
 		return nil
 	}
-	if q.Ref == keyOfFiles(q)+attachname.Failed { // the ref names the files that a failed attempt has left
+	if q.Ref == keyOfFiles(q)+filelist.Failed { // the ref names the files that a failed attempt has left
 		row := &wirepb.AttachmentsRow{Ref: q.Ref, Attachments: b.ItemReview(keyOfFiles(q)).GetFailed().GetAttachments()}
 		if len(row.Attachments) == 0 {
 			return refusal.New(boardpb.Code_CODE_NOT_FOUND, "no failed attempt at "+keyOfFiles(q)+" has stored files", "a worker stores them only with --keep-failed")

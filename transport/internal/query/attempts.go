@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/attemptinfo"
+	"raftboard/fsm/insight"
 	"raftboard/fsm/leaseinfo"
-	"raftboard/fsm/logtail"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
@@ -23,13 +23,13 @@ func nowMs(b *state.Board) int64 { return max(time.Now().UnixMilli(), b.Wall()) 
 
 // outputOf returns the log that has an attempt's output. If one job ran a batch of items, they share the log of one item, and
 // SharesKey is that item's key. The result is nil if the shared log is gone, or if it is withheld from the reader.
-func outputOf(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) (log *boardpb.AttemptLog, withheld bool) {
+func outputOf(b *state.Board, actor *boardpb.Actor, a insight.Attempt) (log *boardpb.AttemptLog, withheld bool) {
 	log, owner := a.Log, a.Grant.Owner
 	if key := log.SharesKey; key != "" {
 		if !b.Scope().Reaches(key) {
 			return nil, true
 		}
-		log, owner = b.AttemptLog(key, log.SharesGeneration), attemptreads.OwnerOf(b.Lease(key), log.SharesGeneration)
+		log, owner = b.AttemptLog(key, log.SharesGeneration), insight.OwnerOf(b.Lease(key), log.SharesGeneration)
 	}
 	if state.HasText(log) && !mayReadLog(b, actor, owner, log) {
 		return nil, true
@@ -37,7 +37,7 @@ func outputOf(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) (log
 	return log, false
 }
 
-func attemptRow(b *state.Board, actor *boardpb.Actor, a attemptreads.Attempt) *wirepb.AttemptRow {
+func attemptRow(b *state.Board, actor *boardpb.Actor, a insight.Attempt) *wirepb.AttemptRow {
 	own := a.Log
 	log, withheld := outputOf(b, actor, a) // the same as own, unless the attempt shares the log of a batch
 	row := &wirepb.AttemptRow{Key: own.Key, Generation: own.Generation, Attempt: own.Number, Worker: a.Grant.Owner, Process: own.Process,
@@ -69,7 +69,7 @@ func runningRow(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) *wirepb.
 	if b.Loop(l.Loop).GetProcess() == nil && b.AttemptLog(l.Key, l.Generation) == nil {
 		return nil
 	}
-	return attemptRow(b, actor, attemptreads.AttemptsOf(b, l)[0])
+	return attemptRow(b, actor, insight.AttemptsOf(b, l)[0])
 }
 
 // lastReport returns at most one row for the query "why". If an item is neither held nor done, the row has the last progress that
@@ -93,7 +93,7 @@ func lastLine(log []*boardpb.Output) string {
 	const searched, shown = 2048, 200
 	for _, piece := range slices.Backward(log) {
 		for _, line := range slices.Backward(bytes.Split(piece.Data[max(0, len(piece.Data)-searched):], []byte("\n"))) {
-			if text := oneLine(line[:logtail.Settled(line)], shown); text != "" {
+			if text := oneLine(line[:attemptinfo.SettledBytes(line)], shown); text != "" {
 				return text
 			}
 		}
@@ -102,14 +102,14 @@ func lastLine(log []*boardpb.Output) string {
 }
 
 func oneLine(data []byte, most int) string {
-	text := strings.Join(strings.Fields(logtail.Clean(data)), " ")
+	text := strings.Join(strings.Fields(attemptinfo.PlainText(data)), " ")
 	if len(text) > most {
 		return strings.ToValidUTF8(text[:most-len("…")], "") + "…"
 	}
 	return text
 }
 
-func processRows(processes []attemptreads.Process) (rows []*wirepb.ProcessRow) {
+func processRows(processes []insight.Process) (rows []*wirepb.ProcessRow) {
 	for _, p := range processes {
 		rows = append(rows, &wirepb.ProcessRow{Process: p.Place, Failures: p.Streak.GetFailures(), BackingOff: p.BacksOff, ProbeInMs: p.PauseMs,
 			FailingSlots: p.FailingSlots, FailingGroups: p.FailingGroups, RestsMs: p.RestsMs, Draining: p.Draining, RidesOutMs: p.RidesOutMs,

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -48,7 +47,7 @@ func readWorkers(b *state.Board, q *wirepb.WorkersQuery, answer *wirepb.ReadResp
 		return refused
 	}
 	out := &wirepb.WorkersAnswer{Total: found.Total, FromWallMs: found.FromMs, NowWallMs: found.NowMs, RetryWaits: retryWaits(b, q.Pattern)}
-	processes := attemptreads.ProcessesOf(b, q.Pattern)
+	processes := insight.ProcessesOf(b, q.Pattern)
 	for _, w := range found.Rows {
 		row := &wirepb.WorkerRow{Name: w.Name, Held: w.Held, Waiting: w.Waiting, Done: w.Done, Failed: w.Failed,
 			PerSecond: w.PerSecond, LastSeenWallMs: w.LastSeenWallMs, Processes: processRows(processes[w.Name])}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/board"
-	"raftboard/fsm/logtail"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/hint"
@@ -25,16 +25,16 @@ const firstWordsMs, lastWordsMs = 3000, 15_000
 
 func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	_, _, l, _, refused := board.Get(b, q.GetKey())
-	all := attemptreads.AttemptsOf(b, l)
+	all := insight.AttemptsOf(b, l)
 	if !l.GetPosted() && len(all) == 0 {
 		return cmp.Or(refused, hint.Set(refusal.New(boardpb.Code_CODE_WRONG_MODE, q.Key+" is not an item, so it has no log", ""), hint.New("read it: {get $key}", q.Key)))
 	}
-	out := &wirepb.LogsAnswer{Status: l.Status(), Sums: attemptreads.SumsOf(b, q.Key), LogsOff: !b.Settings().GetKeepLogs(), Generation: q.Generation}
+	out := &wirepb.LogsAnswer{Status: l.Status(), Sums: insight.SumsOf(b, q.Key), LogsOff: !b.Settings().GetKeepLogs(), Generation: q.Generation}
 	for _, a := range all {
 		out.Attempts = append(out.Attempts, attemptRow(b, actor, a))
 	}
 	// Find the attempt that the query asks for. A zero in the query matches any attempt, and the newest comes first.
-	at := slices.IndexFunc(all, func(a attemptreads.Attempt) bool {
+	at := slices.IndexFunc(all, func(a insight.Attempt) bool {
 		return cmp.Or(q.Attempt, a.Log.Number) == a.Log.Number && cmp.Or(q.Generation, a.Log.Generation) == a.Log.Generation
 	})
 	if at >= 0 {
@@ -52,7 +52,7 @@ func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer 
 }
 
 // mayPrint tells whether more output of an attempt may still come. newest says that the item has no later attempt.
-func mayPrint(a attemptreads.Attempt, log *boardpb.AttemptLog, now int64, newest bool) bool {
+func mayPrint(a insight.Attempt, log *boardpb.AttemptLog, now int64, newest bool) bool {
 	switch since, cause := now-a.Grant.EndedWallMs, a.Grant.EndedBy; {
 	case cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED: // the attempt is still running
 		return true
@@ -99,7 +99,7 @@ func addPieces(out *wirepb.LogsAnswer, q *wirepb.LogsQuery, log *boardpb.Attempt
 		mode := asFinalText
 		if q.Raw {
 			mode = asBytes
-		} else if out.More || logtail.End(stored) < end {
+		} else if out.More || attemptinfo.OutputEnd(stored) < end {
 			mode = asTextSoFar
 		}
 		piece := reader.read(stored, mode)
@@ -117,14 +117,14 @@ func (r *streamReader) read(stored *boardpb.Output, mode readMode) *wirepb.LogPi
 		piece.Dropped = stored.Offset - r.next
 		*r = streamReader{next: stored.Offset}
 	}
-	data := logtail.From(stored, r.next).Data
+	data := attemptinfo.OutputFrom(stored, r.next).Data
 	if skipped := len(stored.Data) - len(data); skipped > 0 {
 		r.midLine = stored.Data[skipped-1] != '\n'
 	}
 	data = slices.Concat(r.pending, data)
 	r.pending = nil
 	if mode == asTextSoFar {
-		settled := logtail.Settled(data)
+		settled := attemptinfo.SettledBytes(data)
 		data, r.pending = data[:settled], data[settled:]
 	}
 	r.next += uint64(len(data))
@@ -133,8 +133,8 @@ func (r *streamReader) read(stored *boardpb.Output, mode readMode) *wirepb.LogPi
 		return piece
 	}
 	// Output such as a progress bar overwrites its line. The client cannot take back what it has shown, so it gets a new line.
-	piece.Text = logtail.Clean(data)
-	if r.midLine && logtail.Overwrites(data) {
+	piece.Text = attemptinfo.PlainText(data)
+	if r.midLine && attemptinfo.Overwrites(data) {
 		piece.Text = "\n" + piece.Text
 	}
 	r.midLine = data[len(data)-1] != '\n'

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/logtail"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -17,7 +17,7 @@ func TestAFollowerReadsTheSameTextWhereverReportsCutIt(t *testing.T) {
 		log, q := &boardpb.AttemptLog{}, &wirepb.LogsQuery{}
 		var got strings.Builder
 		for i := range uint64(len(printed)) {
-			log.Output = logtail.Append(log.Output, &boardpb.Output{Offset: i, Data: []byte{printed[i]}}, &boardpb.Output{Stdout: true, Offset: i, Data: []byte(".")})
+			log.Output = attemptinfo.AppendLog(log.Output, &boardpb.Output{Offset: i, Data: []byte{printed[i]}}, &boardpb.Output{Stdout: true, Offset: i, Data: []byte(".")})
 			log.StderrBytes, log.StdoutBytes = i+1, i+1
 			out := &wirepb.LogsAnswer{More: int(i+1) < len(printed)}
 			addPieces(out, q, log)

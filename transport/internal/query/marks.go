@@ -11,7 +11,6 @@ import (
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/fsm/triggercause"
 )
 
 // A mark is a warning that travels with a value: the record was invalidated, or it cites one that was, directly or through
@@ -93,7 +92,7 @@ func deletedCause(b *state.Board, e *boardpb.Entry) (cause state.Ref, deleted bo
 		return cause, false
 	}
 	cause, _ = state.ParseRef(e.Cites[0])
-	return cause, cause.Kind == state.RefKey && triggercause.WasDeleted(b.Key(cause.Key), b.Schema().Find(cause.Key), cause.Number)
+	return cause, cause.Kind == state.RefKey && board.CauseWasDeleted(b.Key(cause.Key), b.Schema().Find(cause.Key), cause.Number)
 }
 
 // gapsWithFeeders returns what the input of item l lacks: the gaps that are stored with the item, and the number of its feeders.

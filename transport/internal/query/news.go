@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/inbox"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
@@ -25,14 +24,14 @@ type news struct {
 	name, loop string
 	caller     caller
 	afterRev   uint64
-	inbox      *inbox.Reader
+	inbox      *transcript.InboxReader
 	wholeBoard bool // the caller's credential is not limited to some keys
 }
 
 func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 	n := news{b: b, name: state.Principal(actor), loop: q.Loop, wholeBoard: board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Whole: true}) == nil}
 	_, n.afterRev = b.ReadPositions(n.name)
-	n.inbox = inbox.NewReader(b, inbox.Query{Name: n.name, After: q.AfterMessage, ReadAhead: &q.ReadAhead, Loop: q.Loop, Job: q.Job, HeldBy: q.HeldBy})
+	n.inbox = transcript.NewInboxReader(b, transcript.InboxQuery{Name: n.name, After: q.AfterMessage, ReadAhead: &q.ReadAhead, Loop: q.Loop, Job: q.Job, HeldBy: q.HeldBy})
 	n.caller = callerOf(b, n.name, n.inbox.Job)
 	if q.AfterRev != nil {
 		n.afterRev = *q.AfterRev

@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/board"
+	"raftboard/fsm/insight"
 	"raftboard/fsm/leaseinfo"
 	"raftboard/fsm/lineage"
 	"raftboard/fsm/marktext"
@@ -55,7 +55,7 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 		out.Feeders = feedersOf(b, pattern, q.Feeders)
 	}
 	if q.Sums {
-		out.Sums = attemptreads.SumsOf(b, q.Pattern)
+		out.Sums = insight.SumsOf(b, q.Pattern)
 	}
 	for _, l := range progress.Parked {
 		if mayReadKey(b, actor, l.Key) == nil {
@@ -116,7 +116,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
 			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation, Landing: presentLanding(b, l),
 			Attachments: item.Result.GetAttachments(), InputAttachments: item.Input.GetAttachments(), Gaps: lineage.Gaps(l),
-			InputMark: markInItem(b, item.Input), ResultMark: markInItem(b, item.Result), Sums: attemptreads.SumsOf(b, l.Key),
+			InputMark: markInItem(b, item.Input), ResultMark: markInItem(b, item.Result), Sums: insight.SumsOf(b, l.Key),
 		}
 		if len(row.InputAttachments) > 0 {
 			row.InputRef = versionRef(l.Key, item.Input.Version)

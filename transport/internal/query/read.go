@@ -8,9 +8,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/board"
 	"raftboard/fsm/files"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
@@ -336,7 +336,7 @@ func why(b *state.Board, actor *boardpb.Actor, q *wirepb.WhyQuery, answer *wirep
 	if refused != nil {
 		return board.Explain(refused)
 	}
-	out := &wirepb.WhyAnswer{Running: runningRow(b, actor, b.Lease(q.Key)), Sums: attemptreads.SumsOf(b, q.Key), Landings: landingsOf(b, q.Key)}
+	out := &wirepb.WhyAnswer{Running: runningRow(b, actor, b.Lease(q.Key)), Sums: insight.SumsOf(b, q.Key), Landings: landingsOf(b, q.Key)}
 	for _, r := range rows {
 		out.Rows = append(out.Rows, &wirepb.WhyRow{What: r.What, Who: r.Who, About: r.About, SinceWallMs: r.Since, EndsInMs: r.EndsIn,
 			Command: r.Command, CommandWording: r.Wording})

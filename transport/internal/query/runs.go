@@ -1,14 +1,14 @@
 package query
 
 import (
-	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
 func readRuns(b *state.Board, q *wirepb.RunsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	runs, next, refused := attemptreads.RunsOf(b, q.GetPattern(), q.GetAfter(), q.GetLimit(), q.GetFlat())
+	runs, next, refused := insight.RunsOf(b, q.GetPattern(), q.GetAfter(), q.GetLimit(), q.GetFlat())
 	if refused != nil {
 		return refused
 	}

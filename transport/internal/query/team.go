@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/inbox"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
@@ -42,7 +41,7 @@ func readInbox(b *state.Board, actor *boardpb.Actor, request *wirepb.InboxQuery,
 		return refused
 	}
 	rows, more := transcript.Inbox(b, q)
-	reader := inbox.NewReader(b, inbox.Query(q))
+	reader := transcript.NewInboxReader(b, transcript.InboxQuery(q))
 	out := &wirepb.InboxAnswer{More: more, ReadThrough: reader.Position, Job: reader.Job, Held: reader.Held}
 	for _, row := range rows {
 		one := projected(row)

@@ -1,7 +1,7 @@
 package query
 
 import (
-	"raftboard/fsm/attemptreads"
+	"raftboard/fsm/insight"
 	"raftboard/fsm/leaseinfo"
 	"raftboard/fsm/lineage"
 	"raftboard/fsm/marktext"
@@ -23,22 +23,22 @@ func readTree(b *state.Board, q *wirepb.TreeQuery, answer *wirepb.ReadResponse) 
 	return nil
 }
 
-func treeFor(b *state.Board, q *wirepb.TreeQuery) (tree attemptreads.Tree, next string, refused *boardpb.Result) {
+func treeFor(b *state.Board, q *wirepb.TreeQuery) (tree insight.Tree, next string, refused *boardpb.Result) {
 	if q.GetKey() == "" {
-		tree.Rows, next, refused = attemptreads.TreesOf(b, q.GetPattern(), q.GetAfter(), q.GetLimit())
+		tree.Rows, next, refused = insight.TreesOf(b, q.GetPattern(), q.GetAfter(), q.GetLimit())
 		return tree, next, refused
 	}
-	pages := attemptreads.TreePages{Open: map[string]string{q.Key: q.After}, Limit: q.Limit, NotDone: q.NotDone}
+	pages := insight.TreePages{Open: map[string]string{q.Key: q.After}, Limit: q.Limit, NotDone: q.NotDone}
 	for _, branch := range q.Open {
 		pages.Open[branch.GetKey()] = branch.GetAfter()
 	}
-	if tree, refused = attemptreads.TreeOf(b, q.Key, pages); refused != nil {
+	if tree, refused = insight.TreeOf(b, q.Key, pages); refused != nil {
 		return tree, "", refused
 	}
 	return tree, tree.Rows[0].Next, nil
 }
 
-func treeRow(row *attemptreads.TreeRow) *wirepb.TreeRow {
+func treeRow(row *insight.TreeRow) *wirepb.TreeRow {
 	l := row.Item
 	out := &wirepb.TreeRow{Key: l.Key, Depth: row.Depth, Status: l.Status(), Standing: marktext.Standing(l), Incomplete: hasIncompleteResult(l),
 		Wait: l.Wait, Sleeping: l.Sleeping, Forgotten: lineage.IsForgotten(l), Shared: l.ChildOf == leaseinfo.Adopted,

@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/inbox"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/fsm/transcript"
 	"raftboard/fsm/view"
 	wirepb "raftboard/transport/pb"
 )
@@ -33,7 +33,7 @@ func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop str
 	request.Hides = hidesCopies(b, slices.Concat(request.Subscribe, q.Pinned))
 	mayBeJob := q.Job != nil || loop != ""
 	if !q.Mine && !b.Past() && mayBeJob {
-		if job := inbox.NewReader(b, inbox.Query{Name: request.Viewer, Job: q.Job, HeldBy: loop}).Job; job != nil {
+		if job := transcript.NewInboxReader(b, transcript.InboxQuery{Name: request.Viewer, Job: q.Job, HeldBy: loop}).Job; job != nil {
 			hideOnlyJob(b, &request, callerOf(b, request.Viewer, job))
 		}
 	}

@@ -3,7 +3,6 @@ package query
 import (
 	"time"
 
-	"raftboard/fsm/attemptreads"
 	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -17,7 +16,7 @@ const runningPerAnswer = 500
 func readWho(b *state.Board, actor *boardpb.Actor, q *wirepb.WhoQuery) *wirepb.WhoAnswer {
 	agents, total := insight.Who(b, q.GetLimit(), time.Now().UnixMilli())
 	out := &wirepb.WhoAnswer{Total: total, RetryWaits: retryWaits(b, "")}
-	processes, room := attemptreads.ProcessesOf(b, ""), runningPerAnswer
+	processes, room := insight.ProcessesOf(b, ""), runningPerAnswer
 	readers := readersOf(b)
 	for _, a := range agents {
 		var running []*wirepb.AttemptRow
@@ -74,7 +73,7 @@ func unread(b *state.Board, name string, r readerOfAll) uint32 {
 
 // retryWaits describes the failed items of a pattern that are waiting to be tried again. It is nil if there are none.
 func retryWaits(b *state.Board, pattern string) *wirepb.RetryWaits {
-	waits, unlisted := attemptreads.RetryWaitsOf(b, pattern)
+	waits, unlisted := insight.RetryWaitsOf(b, pattern)
 	if len(waits) == 0 && unlisted == 0 {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/fsm/triggerinput"
+	"raftboard/fsm/triggerinfo"
 	"raftboard/internal/concurrent"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
@@ -393,7 +393,7 @@ func showingVersion(e *boardpb.Entry) []shown {
 func showingCause(b *state.Board, input shown) []shown {
 	ref, _ := state.ParseRef(input.ref)
 	e := b.EntryAt(ref.Key, input.version)
-	if !e.GetTriggered() || !triggerinput.HasCopiedValue(e.Value) {
+	if !e.GetTriggered() || !triggerinfo.HasCopiedValue(e.Value) {
 		return nil
 	}
 	ref, _ = state.ParseRef(e.Cites[0])

@@ -9,8 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/counts"
-	"raftboard/fsm/logtail"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
@@ -31,7 +30,7 @@ func HasReport(c *boardpb.Command) bool { return c.GetWithReport() != nil || c.G
 func (s *Service) applyReportApart(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) *wirepb.ApplyResponse {
 	report := c.WithReport
 	c.WithReport = nil
-	if spent := counts.Only(report); spent != nil {
+	if spent := attemptinfo.OnlyCounts(report); spent != nil {
 		ahead := &boardpb.Command{Board: c.Board, Incarnation: c.Incarnation, Op: &boardpb.Command_Report{Report: spent}}
 		// If the counts are refused, the command would be refused for the same reason.
 		if r, leader := s.applyNow(ctx, actor, ahead); r.Outcome != boardpb.Outcome_OUTCOME_OK {
@@ -74,7 +73,7 @@ func (s *Service) screenReports(ctx context.Context, c *boardpb.Command) *boardp
 
 func dropOutput(a *boardpb.AttemptReport) {
 	for _, piece := range a.Output {
-		piece.Offset, piece.Data = logtail.End(piece), nil
+		piece.Offset, piece.Data = attemptinfo.OutputEnd(piece), nil
 	}
 }
 
@@ -118,7 +117,7 @@ func reportTexts(b *state.Board, at string, a *boardpb.AttemptReport) (texts []T
 		if len(data) > 0 {
 			texts = append(texts, Text{at + name, strings.ToValidUTF8(string(data), "\ufffd")})
 		}
-		if shown := logtail.Clean(data); shown != string(data) {
+		if shown := attemptinfo.PlainText(data); shown != string(data) {
 			texts = append(texts, Text{at + name + "_shown", shown})
 		}
 	}
@@ -127,8 +126,8 @@ func reportTexts(b *state.Board, at string, a *boardpb.AttemptReport) (texts []T
 		stored = b.AttemptLog(a.Key, a.Generation).GetOutput()
 	}
 	const stdout, stderr = true, false
-	add("stdout", withOverlap(logtail.Stream(stored, stdout), logtail.Stream(a.Output, stdout)))
-	add("stderr", withOverlap(logtail.Stream(stored, stderr), logtail.Stream(a.Output, stderr)))
+	add("stdout", withOverlap(attemptinfo.LogStream(stored, stdout), attemptinfo.LogStream(a.Output, stdout)))
+	add("stderr", withOverlap(attemptinfo.LogStream(stored, stderr), attemptinfo.LogStream(a.Output, stderr)))
 	add("progress", []byte(a.GetProgress()))
 	if len(texts) == 0 {
 		return nil
@@ -143,8 +142,8 @@ func withOverlap(stored, pieces []*boardpb.Output) (data []byte) {
 		return nil
 	}
 	for _, piece := range stored {
-		if from := pieces[0].Offset; logtail.End(piece) <= from {
-			data = append(data, logtail.From(piece, from-min(from, hookOverlap)).Data...)
+		if from := pieces[0].Offset; attemptinfo.OutputEnd(piece) <= from {
+			data = append(data, attemptinfo.OutputFrom(piece, from-min(from, hookOverlap)).Data...)
 		}
 	}
 	for _, piece := range pieces {

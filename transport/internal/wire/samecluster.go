@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"raftboard/transport/samecluster"
+	"raftboard/transport/egress"
 )
 
 // clusterCredentials give each TLS handshake the id of this node's cluster, so that the handshake can refuse a client that wants
@@ -17,7 +17,7 @@ type clusterCredentials struct {
 
 func (c clusterCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	id, _ := c.identity()
-	return c.TransportCredentials.ServerHandshake(&samecluster.Conn{Conn: raw, ClusterID: id})
+	return c.TransportCredentials.ServerHandshake(&egress.AcceptedConn{Conn: raw, ClusterID: id})
 }
 
 func (c clusterCredentials) Clone() credentials.TransportCredentials {

@@ -18,7 +18,7 @@ from ._disk_names import NameSet
 from ._errors import Error
 from ._records import Attachment
 
-# As in fsm/attachname.
+# As in fsm/filelist.
 MAX_FILES = 1000
 MAX_NAME_BYTES = 512
 NEEDS_DIR = "needs"

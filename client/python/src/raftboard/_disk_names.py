@@ -1,6 +1,6 @@
 """Finds file names that this disk forbids, or treats as equal, such as a.txt and A.txt.
 
-The Go worker does the same in client/worker/diskname.
+The Go worker does the same in client/worker/workpath.
 """
 
 import os

@@ -13,9 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
-	"raftboard/client/itemname"
 	"raftboard/client/jsonform"
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
@@ -233,7 +232,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		return err
 	}
 	namespaces := answer.GetHead().GetSettings().GetNamespaces()
-	at := slices.IndexFunc(namespaces, func(ns *boardpb.Namespace) bool { return keyset.Match(ns.GetPattern(), item.Key) })
+	at := slices.IndexFunc(namespaces, func(ns *boardpb.Namespace) bool { return keynames.Match(ns.GetPattern(), item.Key) })
 	hasNamespace := at >= 0
 	if hasNamespace && namespaces[at].GetMode() != boardpb.Mode_MODE_LEASED {
 		return a.notLeased(namespaces[at])
@@ -296,7 +295,7 @@ func (a *app) explainFailedPost(err error, key string, mode postMode) error {
 	if e.Result.GetField() == "posted" || mode.refusedAsExisting(err) {
 		return a.postedAlready(key, mode.identical || mode.child)
 	}
-	if queue, ok := itemname.Queue(key); ok && queue != key {
+	if queue, ok := keynames.ParseQueue(key); ok && queue != key {
 		e.Result.Hint, e.Result.HintWording = a.console.Hint("to post under a generated key: {post-to $queue}", queue), nil
 	}
 	return err

@@ -237,7 +237,7 @@ func (c *backlogCheck) nameLargestBoard(ctx context.Context, r *boardpb.Result) 
 	if r.Field == boardpb.FieldDiskBudget {
 		size = (*wirepb.BoardRow).GetLiveBytes
 	}
-	if largest := jsonform.LargestBoard(status.GetBoards(), size); largest.GetLiveBytes() > 0 {
+	if largest := wirepb.LargestBoard(status.GetBoards(), size); largest.GetLiveBytes() > 0 {
 		r.LargestBoard = largest.Name
 		r.Message += "; the largest board is " + r.LargestBoard
 		r.Hint += c.a.console.Hint("; {stats-room $board} shows what takes the room", r.LargestBoard)

@@ -3,7 +3,7 @@ package backlog
 import (
 	"context"
 
-	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
@@ -20,7 +20,7 @@ type postMode struct {
 // isInJob tells whether this command runs inside a job, whose item can be the parent of what it posts. Call it
 // before any file is read or uploaded.
 func isInJob() bool {
-	parent, _ := posts.Inherited()
+	parent, _ := steps.InheritedJob()
 	return parent != nil
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
-	"raftboard/client/itemname"
 	"raftboard/client/jsonform"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -37,7 +37,7 @@ func (a *app) postFromAdvice(f fromFlags, argument string) string {
 	if f.template != "" {
 		return a.postFromUsage()
 	}
-	queue, _ := itemname.Queue(argument)
+	queue, _ := keynames.ParseQueue(argument)
 	return a.console.Hint("{post-to-from $queue $file} generates the keys; to choose them: ", cmp.Or(f.queue, queue, "claims"), f.path) + a.postFromUsage()
 }
 

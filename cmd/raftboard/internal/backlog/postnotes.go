@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/itemname"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -93,7 +93,7 @@ func (a *app) noteExisting(ctx context.Context, b *client.Board, pattern, file s
 		a.console.Suggest("note: {word $pattern} has $count, which a post does not run again; "+
 			"this does, even for those of other lists: {retry $pattern}", pattern, cli.CountOf(n, "parked item"))
 	}
-	if name, ok := itemname.Queue(pattern); ok {
+	if name, ok := keynames.ParseQueue(pattern); ok {
 		a.console.Suggest("note: to post the rows once more, as new items: {post-to-from $queue $file}", name, file)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/itemname"
 	"raftboard/client/jsonform"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
@@ -20,7 +20,7 @@ import (
 
 // parseQueue reads the value of --to.
 func (a *app) parseQueue(text string) (string, error) {
-	queue, _ := itemname.Queue(text)
+	queue, _ := keynames.ParseQueue(text)
 	if why := state.CheckKey(sampleKeyIn(queue)); why != "" {
 		return "", exitcode.Usagef(a.console.Hint("a queue is what its keys have before the last slash: {post-to emails}"),
 			"--to %q is not the name of a queue: %s", text, why)
@@ -29,7 +29,7 @@ func (a *app) parseQueue(text string) (string, error) {
 }
 
 // sampleKeyIn returns a key like those that are generated for a queue. It stands in for the real key, which is not known yet.
-func sampleKeyIn(queue string) string { return itemname.Name{}.Keys(queue)(0) }
+func sampleKeyIn(queue string) string { return keynames.ItemName{}.Keys(queue)(0) }
 
 // queueOf guesses the queue that somebody means by a key or a pattern.
 func queueOf(key string) string {

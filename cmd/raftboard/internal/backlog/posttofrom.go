@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/itemname"
-	"raftboard/client/worker/posts"
+	"raftboard/client/keynames"
+	"raftboard/client/worker/steps"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -47,7 +47,7 @@ func (n *rowNames) of(key string) string {
 
 // postBacklogTo posts every row as a new item, unless it finishes a run that was interrupted.
 func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *postList, f fromFlags) (client.Posted, error) {
-	digest := posts.Hash(f.queue, posts.Digest(list.all()))
+	digest := steps.Hash(f.queue, steps.PostDigest(list.all()))
 	if list.err != nil || list.Len() == 0 {
 		return client.Posted{}, list.err
 	}
@@ -90,7 +90,7 @@ func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *post
 // isJobOfItem tells whether this command runs in the job of an item, for which the board records what it
 // posts. A command that only holds a lock has a lease too, but no such record.
 func isJobOfItem(ctx context.Context, b *client.Board) bool {
-	job, inBatch := posts.Inherited()
+	job, inBatch := steps.InheritedJob()
 	if job == nil || job.Board != b.Name() {
 		return job != nil || inBatch
 	}
@@ -103,10 +103,10 @@ func isJobOfItem(ctx context.Context, b *client.Board) bool {
 
 // firstName returns the generated name of the first row: that of an unfinished run with the same rows, or else
 // a new one.
-func (a *app) firstName(ctx context.Context, b *client.Board, digest string, rows int, afresh bool) (itemname.Name, error) {
+func (a *app) firstName(ctx context.Context, b *client.Board, digest string, rows int, afresh bool) (keynames.ItemName, error) {
 	board, _, err := b.Describe(ctx, client.ReadOptions{})
 	for _, run := range slices.Backward(board.GetBacklogs()) {
-		first, isNamed := itemname.Parse(run.Id)
+		first, isNamed := keynames.ParseItemName(run.Id)
 		hasSameRows := isNamed && strings.HasPrefix(run.Id, digest)
 		if hasSameRows && run.Offset < run.Total && !afresh {
 			a.console.WarnOfLoss("note: the run of %s has posted only %d of these %d rows, so this one continues it; --afresh posts all as new items",
@@ -114,7 +114,7 @@ func (a *app) firstName(ctx context.Context, b *client.Board, digest string, row
 			return first, nil
 		}
 	}
-	return itemname.Reserve(rows), err
+	return keynames.ReserveItemNames(rows), err
 }
 
 // warnOfLastRows warns if the request that got no answer may have held the last rows. If it did arrive, the board counts the run

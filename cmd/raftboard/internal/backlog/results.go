@@ -11,17 +11,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/jsonform"
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/reasons"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -181,7 +180,7 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 		return err
 	}
 	notDone, _ := f.counted(queue).Lacking()
-	hasNothing := notDone+uint64(totals.done) == 0 && triggertext.ToCome(queue) == ""
+	hasNothing := notDone+uint64(totals.done) == 0 && queuetext.ToCome(queue) == ""
 	if hasNothing && jsonform.RemovedText(totals.removed) == "" {
 		a.console.Warn("no item matches %s", pattern)
 	}
@@ -204,7 +203,7 @@ func (a *app) reportNotDone(pattern string, done int, queue *wirepb.QueueAnswer,
 	queue = f.counted(queue)
 	notDone, statuses := queue.Lacking()
 	counts := fmt.Sprintf("%d done, %d not done (%s)", done, notDone, statuses)
-	toCome := triggertext.ToCome(queue)
+	toCome := queuetext.ToCome(queue)
 	if f.partial || f.all && !f.waits {
 		if notDone > 0 {
 			a.console.Warn("%s", counts)
@@ -426,14 +425,14 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 		cells[len(cells)-1] = "(withheld: your token does not reach " + item.ResultRef + ")"
 	}
 	if r.flags.showsStatus() {
-		cells = append(cells, item.StatusWord(), reasons.Line(reasonOf(item)))
+		cells = append(cells, item.StatusWord(), attemptinfo.ReasonLine(reasonOf(item)))
 	}
 	cells = append(cells, sumCells(item, r.flags.sums)...)
 	// A landing records what became of the job's changes in Git. The table's header may have been printed without this column,
 	// so the cell's text must be clear by itself.
 	if item.Landing != nil {
 		r.Table.Columns = append(r.Table.Columns[:len(cells)], render.Column{Head: "CHANGES"})
-		cells = append(cells, attempttext.Landing(item.Landing, attempttext.FewFiles))
+		cells = append(cells, queuetext.Landing(item.Landing, queuetext.FewFiles))
 	}
 	return r.Add(nil, item.Key, cells...)
 }

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
@@ -178,7 +178,7 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 	}
 	row = append(row, sumCells(item, s.flags.sums)...)
 	if s.ignored {
-		row = append(row, render.CSVText(attempttext.Ignored(item.Landing, landnote.MaxIgnored)))
+		row = append(row, render.CSVText(queuetext.Ignored(item.Landing, landnote.MaxIgnored)))
 	}
 	return s.out.CSVRow(row)
 }
@@ -207,7 +207,7 @@ func landingCells(l *wirepb.Landing) []string {
 	if l != nil {
 		count = fmt.Sprint(l.FilesChanged)
 	}
-	return []string{l.GetStage(), render.CSVText(l.GetBranch()), commit, count, render.CSVText(attempttext.Files(l, len(l.GetFiles()))),
+	return []string{l.GetStage(), render.CSVText(l.GetBranch()), commit, count, render.CSVText(queuetext.Files(l, len(l.GetFiles()))),
 		l.GetRef(), render.CSVText(l.GetProblem())}
 }
 

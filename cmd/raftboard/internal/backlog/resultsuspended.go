@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -39,7 +39,7 @@ func (a *app) explainSuspended(ctx context.Context, b *client.Board, pattern, af
 		}
 		for _, row := range page.Leases {
 			if item := candidates[row.Lease.Key]; item != nil && row.Lease.Wait != "" {
-				item.Reason = attempttext.Suspended(row.Lease)
+				item.Reason = queuetext.Suspended(row.Lease)
 			}
 		}
 		q.After = page.Next

@@ -7,15 +7,14 @@ import (
 	"slices"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
-	"raftboard/client/triggertext"
-	"raftboard/client/worker/diskname"
+	"raftboard/client/queuetext"
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/reasons"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -56,7 +55,7 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 		return err
 	case notDone > 0 && !f.partial:
 		return a.explainNotDone(ctx, b, pattern, queue)
-	case notDone > 0, triggertext.ToCome(queue) != "":
+	case notDone > 0, queuetext.ToCome(queue) != "":
 		return a.reportNotDone(pattern, totals.done, queue, f)
 	case totals.done == 0 && queue.GetWithdrawn() == nil:
 		return &exitcode.Error{Status: exitcode.NotFound, Msg: "no item matches " + pattern,
@@ -79,7 +78,7 @@ func (a *app) waitExplainer(ctx context.Context, b *client.Board, pattern string
 		}
 		if queue.GetStranded() != nil && !saidStranded {
 			saidStranded = true
-			a.console.Warn("waiting: %s", diskname.StrandedText(queue.Stranded))
+			a.console.Warn("waiting: %s", workpath.StrandedText(queue.Stranded))
 		}
 		if queue.GetOwed() > 0 && !saidOwed {
 			saidOwed = true
@@ -87,7 +86,7 @@ func (a *app) waitExplainer(ctx context.Context, b *client.Board, pattern string
 		}
 		if queue.GetFeeders().GetAwaited() > 0 && !saidFeeders {
 			saidFeeders = true
-			a.console.Warn("waiting: %s", triggertext.Feeders(queue))
+			a.console.Warn("waiting: %s", queuetext.Feeders(queue))
 		}
 	}
 }
@@ -104,7 +103,7 @@ func queueText(queue *wirepb.QueueAnswer) string {
 	if queue.GetOpen() {
 		notes = append(notes, "the queue is open")
 	}
-	return attempttext.Join(notes...)
+	return queuetext.Join(notes...)
 }
 
 // namedReasons is how many items explainNotDone names.
@@ -136,7 +135,7 @@ func (a *app) explainNotDone(ctx context.Context, b *client.Board, pattern strin
 	text := fmt.Sprintf("%s has ended with %s", pattern, queueText(queue))
 	firstKey := ""
 	for _, item := range causes[:min(len(causes), namedReasons)] {
-		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, marktext.StatusWord(item), render.Safe(reasons.Line(cli.StuckReason(item))))
+		text += fmt.Sprintf("\n  %s is %s: %s", item.Key, marktext.StatusWord(item), render.Safe(attemptinfo.ReasonLine(cli.StuckReason(item))))
 		firstKey = cmp.Or(firstKey, item.Key)
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: text,

@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/internal/spool"
 	boardpb "raftboard/fsm/pb"
 )
@@ -20,11 +20,11 @@ type File struct {
 	// or if the options name no column of prerequisites.
 	KeyOfID func(id string) string
 	// Done has the keys of the rows that Options.DoneIf left out. The items still name them as prerequisites.
-	Done keyset.Set
+	Done keynames.Set
 
-	Skipped    []Skipped  // what was left out of a folder
-	Repeated   int        // the rows that Options.SharedKeys left out
-	identities keyset.Set // with Options.SharedKeys, each row's key followed by the hash of its value
+	Skipped    []Skipped    // what was left out of a folder
+	Repeated   int          // the rows that Options.SharedKeys left out
+	identities keynames.Set // with Options.SharedKeys, each row's key followed by the hash of its value
 
 	records *spool.Spool // an encoded item for each row, done or not
 	ends    []int64      // the offset at which each record ends, after a leading 0

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
@@ -90,11 +90,11 @@ type reader struct {
 	doneIf                 []*doneTest
 
 	itemBytes int64
-	rowNumber int        // what {@row} stood for in the last row
-	keys      keyset.Set // numbered like the rows
+	rowNumber int          // what {@row} stood for in the last row
+	keys      keynames.Set // numbered like the rows
 
 	// A row names its prerequisites by their ids, which are the cells of the column id. The set gives each id a number.
-	ids           keyset.Set
+	ids           keynames.Set
 	rowOfID       []uint32    // the first row that has an id, by the id's number
 	secondRowOfID map[int]int // the second such row, if there is one
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"raftboard/client"
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 )
 
 // notePausedSchedules tells the user that a fork or a restore has left the board's schedules paused. It
@@ -15,7 +15,7 @@ func (a *app) notePausedSchedules(ctx context.Context, board string) {
 		return
 	}
 	list, _, _ := c.Board(board).Triggers(ctx, client.ReadOptions{})
-	if paused := triggertext.Paused(list.GetTriggers()); paused != "" {
+	if paused := queuetext.PausedTriggers(list.GetTriggers()); paused != "" {
 		a.console.Warn("note: on board %s, %s: %s", board, paused, a.console.Hint("{trigger-resume NAME $board}", board))
 	}
 }

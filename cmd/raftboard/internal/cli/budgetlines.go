@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 
-	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -46,7 +45,7 @@ func BudgetLines(s *wirepb.StatusResponse) (lines []string) {
 	}
 	var largest string
 	addLargest := func(budget string, size func(*wirepb.BoardRow) uint64) {
-		if b := jsonform.LargestBoard(s.Boards, size); b != nil && len(s.Boards) > 1 {
+		if b := wirepb.LargestBoard(s.Boards, size); b != nil && len(s.Boards) > 1 {
 			largest += fmt.Sprintf("   %s: %s with %s", budget, b.Name, render.Bytes(size(b)))
 		}
 	}

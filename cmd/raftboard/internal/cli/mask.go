@@ -4,7 +4,7 @@ import (
 	"os"
 
 	"raftboard/client/profile"
-	"raftboard/client/worker/secrets"
+	"raftboard/client/worker/joblog"
 )
 
 // Mask hides the secrets of this process. It reads the token's file each time, because that may be replaced while a worker runs.
@@ -14,5 +14,5 @@ func (g *Globals) Mask(text string) string {
 		// The error is ignored: if the file cannot be read, this process's children have no token that they could print.
 		token, _ = profile.ReadTokenFile(g.TokenFile)
 	}
-	return secrets.Find(os.Environ(), g.Token, token).Mask(text)
+	return joblog.FindSecrets(os.Environ(), g.Token, token).Mask(text)
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
@@ -88,7 +88,7 @@ func (con *Console) OpenText(queue *wirepb.QueueAnswer) string {
 
 // OwedText says what to do about the items that triggers have yet to post.
 func (con *Console) OwedText(queue *wirepb.QueueAnswer) string {
-	return triggertext.Owed(queue) + con.Hint("; to make room: {purge-done PATTERN}, or {board-settings max_board_bytes=SIZE}")
+	return queuetext.Owed(queue) + con.Hint("; to make room: {purge-done PATTERN}, or {board-settings max_board_bytes=SIZE}")
 }
 
 // NoteStillToPost says what triggers will add to a queue after the command has ended.
@@ -96,7 +96,7 @@ func (con *Console) NoteStillToPost(queue *wirepb.QueueAnswer) {
 	if queue.GetOwed() > 0 {
 		con.Warn("note: %s", con.OwedText(queue))
 	}
-	if feeders := triggertext.Feeders(queue); feeders != "" {
+	if feeders := queuetext.Feeders(queue); feeders != "" {
 		con.Warn("note: %s", feeders)
 	}
 }

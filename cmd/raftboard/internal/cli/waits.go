@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"raftboard/client"
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -31,7 +31,7 @@ func (rem *Remote) AllWaits(ctx context.Context, b *client.Board, q *wirepb.Wait
 func (con *Console) AskedText(ctx context.Context, b *client.Board, pattern string) string {
 	page, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, All: true, WithoutValues: true}, client.ReadOptions{})
 	rows := slices.DeleteFunc(page.GetItems(), func(row *wirepb.AwaitedRow) bool {
-		return !keyset.Match(pattern, row.Key) && !keyset.Match(pattern, cmp.Or(row.Parent, row.Key))
+		return !keynames.Match(pattern, row.Key) && !keynames.Match(pattern, cmp.Or(row.Parent, row.Key))
 	})
 	if len(rows) == 0 {
 		return ""

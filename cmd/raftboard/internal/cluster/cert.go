@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/client/worker/diskname"
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
@@ -74,7 +74,7 @@ raftboard cert issue --ca pki --out pki --name worker-1 --client --ttl 24h`,
 				return exitcode.Usagef("--ttl 720h", "--ttl %v must be above zero", r.TTL)
 			}
 			// Some file systems ignore letter case. There, --name CA --force would replace the authority's ca.key.
-			if err := diskname.In(out).Add(r.Name + ".key"); err != nil {
+			if err := workpath.NamesIn(out).Add(r.Name + ".key"); err != nil {
 				return exitcode.Usagef("choose another --name or --out", "--name %q cannot name the files of a certificate, because %v", r.Name, err)
 			}
 			authority, err := certs.OpenAuthority(ca)

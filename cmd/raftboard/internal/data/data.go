@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/backlog"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -151,7 +151,7 @@ func (a *app) requireUnique(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
-	isUnique := func(ns *boardpb.Namespace) bool { return ns.GetUnique() && keyset.Match(ns.GetPattern(), key) }
+	isUnique := func(ns *boardpb.Namespace) bool { return ns.GetUnique() && keynames.Match(ns.GetPattern(), key) }
 	if slices.ContainsFunc(answer.GetHead().GetSettings().GetNamespaces(), isUnique) {
 		return nil
 	}

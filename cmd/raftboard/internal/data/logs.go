@@ -10,13 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/jsonform"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -66,7 +66,7 @@ raftboard logs claims/noisy -f`,
 }
 
 func (a *app) downloadFailed(ctx context.Context, b *client.Board, key, dir string) error {
-	answer, _, err := b.Attachments(ctx, &wirepb.AttachmentsQuery{Ref: key + attachname.Failed}, a.remote.Reading())
+	answer, _, err := b.Attachments(ctx, &wirepb.AttachmentsQuery{Ref: key + filelist.Failed}, a.remote.Reading())
 	if err != nil {
 		return cli.Refused(err)
 	}
@@ -92,11 +92,11 @@ func (a *app) showLogs(ctx context.Context, b *client.Board, q *wirepb.LogsQuery
 	}
 	for _, attempt := range p.last.GetAttempts() {
 		if attempt.FailedFiles > 0 && !a.console.Out.Machine() {
-			p.note(attempttext.Name(attempt, p.last.Attempts...) + a.console.Hint(" left $files: {logs $key --download DIR}", cli.CountOf(int(attempt.FailedFiles), "file"), q.Key))
+			p.note(queuetext.Name(attempt, p.last.Attempts...) + a.console.Hint(" left $files: {logs $key --download DIR}", cli.CountOf(int(attempt.FailedFiles), "file"), q.Key))
 		}
 	}
 	if len(p.last.GetSums()) > 0 && len(p.last.Attempts) > 1 && !a.console.Out.Machine() {
-		p.note("all attempts together: " + attempttext.Counts(p.last.Sums))
+		p.note("all attempts together: " + queuetext.Counts(p.last.Sums))
 	}
 	return cmp.Or(err, p.failed)
 }
@@ -114,7 +114,7 @@ type logPrinter struct {
 }
 
 func (p *logPrinter) print(rev uint64, log *wirepb.LogsAnswer) error {
-	if p.last == nil && p.query.Generation > 0 && attempttext.Shown(log) == nil {
+	if p.last == nil && p.query.Generation > 0 && queuetext.Shown(log) == nil {
 		return cli.Refusal(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("%s lists no attempt of generation %d", p.query.Key, p.query.Generation),
 			p.console.Hint("see its newest attempt: {logs $key}", p.query.Key))
 	}
@@ -136,12 +136,12 @@ func (p *logPrinter) print(rev uint64, log *wirepb.LogsAnswer) error {
 
 // logState is what can change in an answer, apart from its output and the time.
 func logState(log *wirepb.LogsAnswer) string {
-	shown := attempttext.Shown(log)
-	return fmt.Sprint(log.Status, log.Generation, log.More, log.LogsOff, shown.GetEndedBy(), shown.GetRejected(), attempttext.Progress(shown))
+	shown := queuetext.Shown(log)
+	return fmt.Sprint(log.Status, log.Generation, log.More, log.LogsOff, shown.GetEndedBy(), shown.GetRejected(), queuetext.Progress(shown))
 }
 
 func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
-	now, before := attempttext.Shown(log), attempttext.Shown(p.last)
+	now, before := queuetext.Shown(log), queuetext.Shown(p.last)
 	if now == nil {
 		if p.last == nil {
 			p.note("nobody has claimed " + p.query.Key + " yet, so it has no log")
@@ -154,7 +154,7 @@ func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
 	begins := before.GetGeneration() != now.Generation
 	if begins {
 		p.endLine()
-		p.note(attempttext.Course(now, log.Attempts...))
+		p.note(queuetext.Course(now, log.Attempts...))
 		p.printed = false
 		// Compare the new attempt with an empty one. Only its ending counts as known, because the note above has told it.
 		before = &wirepb.AttemptRow{EndedBy: now.EndedBy}
@@ -162,27 +162,27 @@ func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
 	for _, piece := range log.Pieces {
 		if piece.Dropped > 0 {
 			p.endLine()
-			p.console.WarnOfLoss("%s", attempttext.Gap(piece))
+			p.console.WarnOfLoss("%s", queuetext.Gap(piece))
 		}
 		p.write(append([]byte(piece.Text), piece.Data...))
 	}
-	if progress := attempttext.Progress(now); progress != "" && progress != attempttext.Progress(before) {
+	if progress := queuetext.Progress(now); progress != "" && progress != queuetext.Progress(before) {
 		p.note(progress)
 	}
 	if now.EndedBy != before.EndedBy {
-		p.note(attempttext.Course(now, log.Attempts...))
+		p.note(queuetext.Course(now, log.Attempts...))
 	}
-	caveats := attempttext.Caveats(now)
+	caveats := queuetext.Caveats(now)
 	for _, caveat := range caveats {
-		if !slices.Contains(attempttext.Caveats(before), caveat) {
+		if !slices.Contains(queuetext.Caveats(before), caveat) {
 			p.note(caveat)
 		}
 	}
 	showedNothing := begins && !p.printed && len(caveats) == 0
 	if moreMayCome := p.follow && log.More; showedNothing && !moreMayCome {
-		p.note(attempttext.Silence(now))
+		p.note(queuetext.Silence(now))
 	}
-	if earlier := attempttext.LastToPrint(log); p.last == nil && !p.printed && earlier != nil {
+	if earlier := queuetext.LastToPrint(log); p.last == nil && !p.printed && earlier != nil {
 		p.note(p.console.Hint("an earlier attempt has a log: {logs $key --gen $generation}", p.query.Key, earlier.Generation))
 	}
 }
@@ -191,7 +191,7 @@ func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
 func (p *logPrinter) listEarlier(log *wirepb.LogsAnswer) {
 	for i, attempt := range slices.Backward(log.Attempts) {
 		if attempt.Generation < log.Generation {
-			line := attempttext.Join(attempttext.Course(attempt, log.Attempts...), attempttext.Latest(attempt))
+			line := queuetext.Join(queuetext.Course(attempt, log.Attempts...), queuetext.Latest(attempt))
 			// A retry numbers the attempts from 1 again. If a newer attempt has the same number, --attempt finds only the newer
 			// attempt, so the hint below gives the older attempt's generation. log.Attempts has the newest first.
 			sharesNumber := slices.ContainsFunc(log.Attempts[:i], func(newer *wirepb.AttemptRow) bool { return newer.Attempt == attempt.Attempt })

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/jsonform"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -245,7 +245,7 @@ raftboard why claims/later`,
 // addReported adds rows to the table of why for what the item's jobs have printed, counted and changed.
 func (a *app) addReported(t *render.Table, key string, answer *wirepb.WhyAnswer) {
 	running := answer.GetRunning()
-	if progress := attempttext.Join(running.GetProgress(), attempttext.Counts(running.GetCounts())); progress != "" {
+	if progress := queuetext.Join(running.GetProgress(), queuetext.Counts(running.GetCounts())); progress != "" {
 		t.Row("progress", running.Worker, progress, render.Time(running.ProgressWallMs))
 	}
 	if running != nil && running.QuietMs != nil {
@@ -256,10 +256,10 @@ func (a *app) addReported(t *render.Table, key string, answer *wirepb.WhyAnswer)
 		t.Row("printed", running.Worker, about, "", "", a.console.Hint("{logs $key -f}", key))
 	}
 	if len(answer.GetSums()) > 0 {
-		t.Row("counted", "", attempttext.Counts(answer.Sums)+" in all attempts")
+		t.Row("counted", "", queuetext.Counts(answer.Sums)+" in all attempts")
 	}
 	for _, l := range answer.GetLandings() {
-		about := attempttext.AttemptOf(l, answer) + " " + attempttext.Landing(l, attempttext.FewFiles)
-		t.Row("changes", "", about, render.Time(l.SinceWallMs), "", attempttext.ShowSaved(l, hint.Local))
+		about := queuetext.AttemptOf(l, answer) + " " + queuetext.Landing(l, queuetext.FewFiles)
+		t.Row("changes", "", about, render.Time(l.SinceWallMs), "", queuetext.ShowSaved(l, hint.Local))
 	}
 }

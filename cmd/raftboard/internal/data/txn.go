@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/client/attempttext"
 	"raftboard/client/jsonform"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
@@ -116,8 +116,8 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 	table := &render.Table{Columns: render.Cols("OP", "KEY", "VERSION", "GEN"), Title: fmt.Sprintf("rev %d", r.GetRev())}
 	for i, inner := range r.GetResults() {
 		a.console.WarnOfWrite(inner)
-		if attempttext.Offered(inner) {
-			a.console.Warn("offered %s; %s", inner.GetKey(), attempttext.AfterOffer)
+		if queuetext.Offered(inner) {
+			a.console.Warn("offered %s; %s", inner.GetKey(), queuetext.AfterOffer)
 		}
 		table.Row(cli.Num(uint64(i)), inner.GetKey(), cli.Num(inner.GetVersion()), cli.Num(inner.GetGeneration()))
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"raftboard/client/worker/failkind"
-	"raftboard/client/worker/redraw"
+	"raftboard/client/worker/joblog"
+	"raftboard/client/worker/workerlimit"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
@@ -306,7 +306,7 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 
 // startOf makes one short, safe line of the start of an error's text, for the reason of a failure.
 func startOf(text string) string {
-	text = render.Safe(strings.Join(strings.Fields(string(dropTerminalCodes([]byte(redraw.Last(text))))), " "))
+	text = render.Safe(strings.Join(strings.Fields(string(dropTerminalCodes([]byte(joblog.LastDrawn(text))))), " "))
 	if len(text) > reasonBytes {
 		return strings.ToValidUTF8(text[:reasonBytes], "") + "…"
 	}
@@ -331,7 +331,7 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 			all[key] = *item.Answer
 		// The command ended well, so the flaw is the cause. After a failure, the line was probably just cut short.
 		case item.flaw != "" && ended == nil:
-			all[key] = Answer{Err: failkind.Check(flawError(item.flaw)), Counts: item.counts}
+			all[key] = Answer{Err: workerlimit.AsFailedCheck(flawError(item.flaw)), Counts: item.counts}
 		case len(item.counts) > 0 && ended != nil:
 			all[key] = Answer{Err: ended, Counts: item.counts}
 			cutShort = true

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"raftboard/client/worker/redraw"
-	"raftboard/fsm/reasons"
+	"raftboard/client/worker/joblog"
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/state"
 )
 
@@ -33,7 +33,7 @@ func (m Mask) apply(text string) string {
 // tail keeps the end of a stream.
 type tail struct {
 	end  []byte
-	bars redraw.Filter // drops the old states of progress bars, and passes the rest to add
+	bars joblog.RedrawFilter // drops the old states of progress bars, and passes the rest to add
 }
 
 func (t *tail) Write(p []byte) (int, error) {
@@ -63,7 +63,7 @@ func (t *tail) words(mask Mask) string {
 			}
 		}
 	}
-	return reasons.Join(lines)
+	return attemptinfo.JoinReason(lines)
 }
 
 // addLastWords gives the error of Process.Wait the ends of both streams, because either may hold the cause.
@@ -81,23 +81,23 @@ func shareRoom(stdout, stderr string, room int) string {
 	if stdout == "" || stderr == "" {
 		return errorAndEnd(stderr+stdout, room)
 	}
-	room -= len(reasons.BetweenStreams)
+	room -= len(attemptinfo.BetweenStreams)
 	stdout = errorAndEnd(stdout, max(room/2, room-len(stderr)))
-	return errorAndEnd(stderr, room-len(stdout)) + reasons.BetweenStreams + stdout
+	return errorAndEnd(stderr, room-len(stdout)) + attemptinfo.BetweenStreams + stdout
 }
 
 // errorAndEnd shortens an output to its end. If that loses the line which names the error, as a long stack would, that line goes
 // in front.
 func errorAndEnd(output string, room int) string {
-	end, named := lastBytes(output, room), reasons.NamedError(output)
-	if named == "" || named == reasons.NamedError(end) {
+	end, named := lastBytes(output, room), attemptinfo.NamedError(output)
+	if named == "" || named == attemptinfo.NamedError(end) {
 		return end
 	}
 	// A line that is too long keeps its start, which has the kind of the error.
 	if most := room * 3 / 4; len(named) > most {
 		named = strings.ToValidUTF8(named[:most], "")
 	}
-	named += reasons.Separator(output)
+	named += attemptinfo.StreamSeparator(output)
 	return named + lastBytes(output, room-len(named))
 }
 

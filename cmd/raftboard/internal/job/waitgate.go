@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/client/worker/posts"
 	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
@@ -49,7 +48,7 @@ const (
 func OwnStepDir() StepDir { return StepDirOf(os.Getenv("RAFTBOARD_IN")) }
 
 // InStep tells whether this process belongs to the command of a step.
-func InStep() bool { return os.Getenv(posts.StepVariable) != "" }
+func InStep() bool { return os.Getenv(steps.StepVariable) != "" }
 
 // announce creates and locks this process's file in the gate. The file stays until withdraw is called.
 func (d StepDir) announce(kind string) (withdraw func(), _ error) {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/client/worker/failkind"
 	"raftboard/client/worker/kept"
+	"raftboard/client/worker/workerlimit"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/fsm/landnote"
@@ -93,7 +93,7 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 	// A failure that is not the command's own is marked as a failed check, which gets no extra tries. Extra tries are meant for
 	// a provider's outage, and here they would only pay for the same work again.
 	if !a.commandFailed {
-		err = failkind.Check(err)
+		err = workerlimit.AsFailedCheck(err)
 	}
 	if a.tree == nil {
 		return err

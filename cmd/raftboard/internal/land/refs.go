@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"raftboard/client/worker/diskname"
+	"raftboard/client/worker/workpath"
 	"raftboard/fsm/state"
 	"raftboard/internal/lazyregexp"
 )
@@ -49,7 +49,7 @@ func (id attemptID) inRef() string {
 	}
 	segments := strings.Split(fmt.Sprintf("%s@%d", &name, id.Generation), "/")
 	for i, segment := range segments {
-		if diskname.Forbidden(segment) {
+		if workpath.Forbidden(segment) {
 			segments[i] += "+"
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"raftboard/client"
 	"raftboard/client/jsonform"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/phasefile"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
@@ -56,12 +55,12 @@ func (a *app) definePhases(ctx context.Context, path string) error {
 	return a.console.PrintResult(last, "defined "+cli.CountOf(defined, "phase"))
 }
 
-func (a *app) readPhases(path string) (file phasefile.File, err error) {
+func (a *app) readPhases(path string) (file planFile, err error) {
 	var document yaml.Node
 	if err := a.console.In.Decode(path, phaseFormHint, &document); err != nil {
 		return file, err
 	}
-	if file, err = phasefile.Parse(document.Content[0]); err != nil {
+	if file, err = parsePlan(document.Content[0]); err != nil {
 		return file, badPhases(path, err)
 	}
 	for _, spec := range file.Phases {
@@ -85,7 +84,7 @@ func defineCommand(specs ...*boardpb.PhaseSpec) *boardpb.Command {
 // phaseDefinitions is the document that definePhases reads.
 func (a *app) phaseDefinitions(ctx context.Context, b *client.Board, atRev uint64) (jsonform.Object, uint64, error) {
 	phases, rev, err := a.allPhases(ctx, b, atRev)
-	return phasefile.Document(phases), rev, err
+	return planDocument(phases), rev, err
 }
 
 // allPhases reads every page at the rev of the first one.

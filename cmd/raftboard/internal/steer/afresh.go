@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
@@ -119,7 +119,7 @@ func (a *app) askedIn(ctx context.Context, b *client.Board, s selection) iter.Se
 		}
 		open, _ := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, WithoutValues: true})
 		for _, row := range open.GetItems() {
-			if keyset.Match(s.Pattern, row.Key) && !yield(row.Key, row.Assignee) {
+			if keynames.Match(s.Pattern, row.Key) && !yield(row.Key, row.Assignee) {
 				return
 			}
 		}

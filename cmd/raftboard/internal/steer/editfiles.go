@@ -10,7 +10,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -74,7 +74,7 @@ func (a *app) keptFiles(ctx context.Context, b *client.Board, write transfer.Wri
 		added = append(added, f.Name)
 	}
 	kept = slices.DeleteFunc(kept, func(f *boardpb.Attachment) bool { return slices.Contains(added, f.Name) })
-	if err := attachname.CheckAll(append(added, transfer.Names(kept)...)); err != nil {
+	if err := filelist.CheckNames(append(added, transfer.Names(kept)...)); err != nil {
 		return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, err.Error(), "remove what is in the way with --detach NAME")
 	}
 	return kept, nil

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/jsonform"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -68,7 +68,7 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 		o.AddSet("sums", jsonform.Sums(queue.GetSums()))
 		queues = append(queues, o)
 		rev = max(rev, read.Rev)
-		sums[p] = attempttext.Counts(queue.GetSums())
+		sums[p] = queuetext.Counts(queue.GetSums())
 		if ruleOf(rules, p) == nil { // a pattern with a rule gets its row in the next loop
 			view.Table.Rows = append(view.Table.Rows, queueRow(p, &wirepb.RuleRow{Counts: queue.GetCounts()}, sums[p]))
 		}

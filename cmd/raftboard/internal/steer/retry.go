@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/board"
 	"raftboard/fsm/marktext"
@@ -105,7 +105,7 @@ func (a *app) notePausingSlots(ctx context.Context, b *client.Board, s selection
 	}
 	// The retry has succeeded, so a failed read costs only the note.
 	workers, _, _ := b.Workers(ctx, &wirepb.WorkersQuery{Pattern: s.Pattern, WindowMs: 1000, Limit: 1000}, client.ReadOptions{})
-	if text := attempttext.PausingSlots(workers); text != "" {
+	if text := queuetext.PausingSlots(workers); text != "" {
 		a.console.Suggest("note: $text\nhint: {who} shows where they run", text)
 	}
 }

@@ -11,12 +11,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client/jsonform"
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/fsm/duetime"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/triggerinfo"
 	"raftboard/internal/units"
 	wirepb "raftboard/transport/pb"
 )
@@ -72,7 +72,7 @@ func (a *app) addSchedule(ctx context.Context, op *boardpb.TriggerAdd, f *schedu
 	if err != nil {
 		return err
 	}
-	row := triggertext.Named(rows, op.Name)
+	row := queuetext.TriggerNamed(rows, op.Name)
 	text := "added the schedule " + op.Name
 	if r.GetTally().GetChanged() == 0 {
 		text = "the schedule " + op.Name + " exists already"
@@ -99,7 +99,7 @@ func (a *app) noteOmitted(f *scheduleFlags, stored *boardpb.Schedule, hasValue b
 }
 
 func (a *app) printSchedule(name string, r *boardpb.Result, rows []*wirepb.TriggerRow, text string) error {
-	row := triggertext.Named(rows, name)
+	row := queuetext.TriggerNamed(rows, name)
 	if len(row.GetNext()) > 0 {
 		text += "\nits next times are:"
 	}
@@ -152,16 +152,16 @@ func (a *app) switchSchedule(ctx context.Context, name string, paused bool, outc
 func (a *app) explainHeldUp(row *wirepb.TriggerRow) {
 	var next string
 	switch t := row.GetTrigger(); row.GetHeldUp() {
-	case duetime.HeldUpByLastItem:
+	case triggerinfo.HeldUpByLastItem:
 		next = a.console.Hint("see why: {why $key}", t.GetProgress().GetLastItem())
-	case duetime.HeldUpByFullBoard:
+	case triggerinfo.HeldUpByFullBoard:
 		next = a.console.Hint("see what takes the room: {stats-room}")
-	case duetime.HeldUpUnreadable:
+	case triggerinfo.HeldUpUnreadable:
 		next = a.console.Hint("add it again: {schedule-add $name}", t.GetName())
 	default:
 		return
 	}
-	a.console.Warn("note: %s; %s", triggertext.HeldUp(row), next)
+	a.console.Warn("note: %s; %s", queuetext.TriggerHeldUp(row), next)
 }
 
 // firesOn is the pattern of a trigger, or the times of a schedule.
@@ -178,7 +178,7 @@ func firesOn(t *boardpb.Trigger) string {
 
 func scheduleNote(row *wirepb.TriggerRow) string {
 	switch by := row.Trigger.GetProgress().GetPausedBy(); {
-	case by == duetime.PausedByRequest:
+	case by == triggerinfo.PausedByRequest:
 		return "paused"
 	case by != "":
 		return "paused by the " + by

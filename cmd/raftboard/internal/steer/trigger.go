@@ -10,7 +10,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/triggertext"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
@@ -111,7 +111,7 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	if err != nil {
 		return err
 	}
-	stored := triggertext.Named(rows, op.Name).GetTrigger()
+	stored := queuetext.TriggerNamed(rows, op.Name).GetTrigger()
 	existedBefore := stored != nil && stored.Rev < r.GetRev()
 	text := "added the trigger " + op.Name
 	if r.GetTally().GetChanged() == 0 {
@@ -124,7 +124,7 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	if op.Existing && stored.GetCatchingUp() {
 		defer a.console.Suggest("it has not yet posted an item for all that exists, and a full board must be purged first; {trigger-list} shows how far it is")
 	}
-	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey(), triggertext.Warning(rows, op.Name))
+	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey(), queuetext.TriggerWarning(rows, op.Name))
 }
 
 // sendTrigger adds or changes a trigger. It also returns the board's triggers as they are afterwards.

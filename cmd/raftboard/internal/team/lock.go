@@ -15,7 +15,6 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/lockturn"
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -99,7 +98,7 @@ raftboard unlock docs`,
 // lock takes a lock that outlives this process.
 func (a *app) lock(ctx context.Context, paths []string, f lockFlags) error {
 	// Another command of the same loop may hold the paths, and would give them back when it is done.
-	var turn *lockturn.Turn
+	var turn *lockTurn
 	if a.g.Loop != "" {
 		var err error
 		if turn, err = a.takeTurn(ctx, a.g.Loop, paths, &f); isFinal(ctx, err) {
@@ -118,7 +117,7 @@ func (a *app) lock(ctx context.Context, paths []string, f lockFlags) error {
 		return err
 	}
 	if turn != nil {
-		if err := a.changeKept(ctx, lockturn.Place.Keep, paths); err != nil {
+		if err := a.changeKept(ctx, turnPlace.Keep, paths); err != nil {
 			return fmt.Errorf("the paths are locked, but not against the other commands of this loop: %w", err)
 		}
 	}

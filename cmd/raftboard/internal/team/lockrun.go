@@ -12,7 +12,6 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/cmd/raftboard/internal/lockturn"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
@@ -22,7 +21,7 @@ import (
 
 // lockAndRun holds the paths for as long as a command runs.
 func (a *app) lockAndRun(ctx context.Context, paths []string, f lockFlags, argv []string) error {
-	var turn *lockturn.Turn
+	var turn *lockTurn
 	defer func() { turn.End() }() // last, so that the next command finds the paths given back
 	if a.g.Loop != "" {
 		var err error
@@ -79,7 +78,7 @@ func (a *app) lockAndRun(ctx context.Context, paths []string, f lockFlags, argv 
 	return a.runHolding(ctx, h, turn, guard, argv)
 }
 
-func (a *app) runHolding(ctx context.Context, h *holding, turn *lockturn.Turn, guard *job.Guard, argv []string) error {
+func (a *app) runHolding(ctx context.Context, h *holding, turn *lockTurn, guard *job.Guard, argv []string) error {
 	if err := h.confirm(ctx); err != nil {
 		return a.notHeld(err, "; the command was not started")
 	}
@@ -89,7 +88,7 @@ func (a *app) runHolding(ctx context.Context, h *holding, turn *lockturn.Turn, g
 	go func() { end(h.keep(held)) }()
 
 	env := append(a.remote.QuickConnectionEnv(ctx), "RAFTBOARD_LOOP="+h.loop.ID(), "RAFTBOARD_LOCK_GENERATION="+cli.Num(h.newest),
-		lockturn.Variable+"="+turn.File())
+		turnVariable+"="+turn.File())
 	// The generation inherited from an outer worker belongs to a lease of another loop, so the child must not use it.
 	if h.loop.ID() != cli.Getenv("RAFTBOARD_LOOP") {
 		env = append(env, "RAFTBOARD_GENERATION=")

@@ -10,7 +10,6 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/cmd/raftboard/internal/lockturn"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 )
@@ -18,18 +17,18 @@ import (
 var errElsewhere = errors.New("its job or its outer lock runs on another machine, in another container or as another user") // constant
 
 // placeIn finds this process among the commands that share a loop.
-func placeIn(loop string) (lockturn.Place, error) {
-	if place, found := lockturn.Inside(cli.Getenv(lockturn.Variable), loop); found {
+func placeIn(loop string) (turnPlace, error) {
+	if place, found := turnInside(cli.Getenv(turnVariable), loop); found {
 		return place, nil
 	}
 	if !inherits(loop) {
-		return lockturn.Outermost(os.TempDir(), loop)
+		return outermostTurn(os.TempDir(), loop)
 	}
 	// The worker's temporary directory counts, because the commands of a job may each set their own.
 	if dir := job.OwnStepDir(); dir.IsLocal() {
-		return lockturn.Outermost(filepath.Dir(string(dir)), loop)
+		return outermostTurn(filepath.Dir(string(dir)), loop)
 	}
-	return lockturn.Place{}, errElsewhere
+	return turnPlace{}, errElsewhere
 }
 
 // inherits tells whether this process has the loop from its job or from a lock around it.
@@ -38,13 +37,13 @@ func inherits(loop string) bool {
 		return false
 	}
 	// A user may also have exported the loop by hand.
-	isUnderLock := cli.Getenv(lockturn.Variable) != ""
+	isUnderLock := cli.Getenv(turnVariable) != ""
 	return isUnderLock || cli.InheritedJob() != nil
 }
 
 // changeKept keeps or releases the turn of a lock without a command. Only an inherited loop has such turns: whoever names a loop
 // means to act as that holder, from any shell.
-func (a *app) changeKept(ctx context.Context, change func(lockturn.Place, context.Context, []string) error, paths []string) error {
+func (a *app) changeKept(ctx context.Context, change func(turnPlace, context.Context, []string) error, paths []string) error {
 	place, err := placeIn(a.g.Loop)
 	if !inherits(a.g.Loop) || errors.Is(err, errElsewhere) {
 		return nil
@@ -56,16 +55,16 @@ func (a *app) changeKept(ctx context.Context, change func(lockturn.Place, contex
 }
 
 // takeTurn waits until no other command of the loop holds the paths, and takes the time that this took off f.wait.
-func (a *app) takeTurn(ctx context.Context, loop string, paths []string, f *lockFlags) (*lockturn.Turn, error) {
+func (a *app) takeTurn(ctx context.Context, loop string, paths []string, f *lockFlags) (*lockTurn, error) {
 	place, err := placeIn(loop)
 	if err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	turn, err := place.Take(ctx, paths, f.wait, func(busy *lockturn.Busy) {
+	turn, err := place.Take(ctx, paths, f.wait, func(busy *busyTurn) {
 		a.console.Warn("%s; %s", render.Safe(busy.Error()), cli.Waiting(f.wait))
 	})
-	if busy, is := errors.AsType[*lockturn.Busy](err); is {
+	if busy, is := errors.AsType[*busyTurn](err); is {
 		return nil, refuseTurn(busy, f.wait)
 	}
 	if f.wait > 0 && f.wait != cli.Forever {
@@ -74,7 +73,7 @@ func (a *app) takeTurn(ctx context.Context, loop string, paths []string, f *lock
 	return turn, err
 }
 
-func refuseTurn(busy *lockturn.Busy, waited time.Duration) error {
+func refuseTurn(busy *busyTurn, waited time.Duration) error {
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_HELD, Message: render.Safe(busy.Error()), Hint: "wait for it with --wait 5m"}
 	switch {
 	case busy.Deadlock:
@@ -102,7 +101,7 @@ func (a *app) checkTurns(ctx context.Context, paths []string) error {
 	if err == nil {
 		err = place.Check(ctx, paths)
 	}
-	if busy, is := errors.AsType[*lockturn.Busy](err); is {
+	if busy, is := errors.AsType[*busyTurn](err); is {
 		return &exitcode.Error{Status: exitcode.State, Msg: render.Safe(busy.Error()), Hint: "wait until that command has ended"}
 	}
 	return err

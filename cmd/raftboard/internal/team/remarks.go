@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/keynames"
 	"raftboard/client/readmarks"
-	"raftboard/client/recipient"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
@@ -41,14 +41,14 @@ func (a *app) prepareRemarks(ctx context.Context, b *client.Board, letter client
 		return func() {}
 	}
 	question := openQuestion(ctx, b, letter.ReplyTo) // nil unless the letter answers an open question
-	recipients := recipient.Parse(letter.To).Names
+	recipients := keynames.ParseRecipients(letter.To).Names
 	reaches := false // whether the asker gets the reply
 	if question != nil {
 		me, _ := a.remote.Me(ctx)
 		reaches = letter.Person || state.Reaches(&boardpb.Message{Kind: boardpb.MessageKind_MESSAGE_KIND_CHAT, Loop: loop,
 			Author: &boardpb.Author{Id: me, Kind: boardpb.AuthorKind_AUTHOR_KIND_AGENT}}, question)
 	}
-	keys := recipient.Parse(letter.To).Keys
+	keys := keynames.ParseRecipients(letter.To).Keys
 	// The asker is a recipient too. If a job has asked, the reply goes to the job's item.
 	if item := question.GetFromItem(); reaches && item != nil {
 		keys = append(keys, item.Key)

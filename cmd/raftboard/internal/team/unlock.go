@@ -12,7 +12,6 @@ import (
 	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/lockturn"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -84,7 +83,7 @@ func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
 			}
 			return err
 		}
-		if err := a.changeKept(ctx, lockturn.Place.Release, part); err != nil {
+		if err := a.changeKept(ctx, turnPlace.Release, part); err != nil {
 			return fmt.Errorf("%s is unlocked, but not for the other commands of this loop: %w", somePaths(part, len(part)), err)
 		}
 		all.Tally.Changed += r.GetTally().GetChanged()

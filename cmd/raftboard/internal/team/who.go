@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
 	"raftboard/client/jsonform"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -94,9 +94,9 @@ func (a *app) noteWaits(waits *wirepb.RetryWaits) {
 		return
 	}
 	for _, w := range waits.GetGroups() {
-		a.console.Warn("waiting: %s", attempttext.Waiting(w))
-		a.console.Warn("  %s", attempttext.LastFailure(w))
-		a.console.Warn("  %s", a.console.Worded(attempttext.HowToEnd(w)))
+		a.console.Warn("waiting: %s", queuetext.Waiting(w))
+		a.console.Warn("  %s", queuetext.LastFailure(w))
+		a.console.Warn("  %s", a.console.Worded(queuetext.HowToEnd(w)))
 	}
 	if n := waits.GetUnlisted(); n > 0 {
 		a.console.Suggest("note: this leaves out $n of the items that will be tried again; to see all: {failures $pattern}", n, "**")
@@ -121,14 +121,14 @@ func processTable(names []*wirepb.WhoRow) *render.Table {
 			runsHere := func(running *wirepb.AttemptRow) bool {
 				return running.Process.GetHost() == row.Process.GetHost() && running.Process.GetPid() == row.Process.GetPid()
 			}
-			if trouble := attempttext.Trouble(row); trouble != "" {
+			if trouble := queuetext.Trouble(row); trouble != "" {
 				add(row.Process, nil, "", render.Cell{Text: trouble, Style: render.Bad})
 			} else if !slices.ContainsFunc(name.Running, runsHere) {
 				add(row.Process, nil, "", note)
 			}
 		}
 		for _, running := range name.Running {
-			add(running.Process, running, render.Duration(running.RanMs), render.Cell{Text: attempttext.Latest(running)})
+			add(running.Process, running, render.Duration(running.RanMs), render.Cell{Text: queuetext.Latest(running)})
 		}
 	}
 	return t

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
-	"raftboard/client/worker/diskname"
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
@@ -44,7 +44,7 @@ type Downloader struct {
 	board    *client.Board
 	dir      string
 	taken    map[string]occupant // by KEY/NAME in lower case, because many file systems ignore the case
-	names    *diskname.Set
+	names    *workpath.NameSet
 	failures []string
 }
 
@@ -58,7 +58,7 @@ func NewDownloader(console *cli.Console, b *client.Board, dir string) (*Download
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return nil, exitcode.Usagef("--download names a directory that you may write to", "%v", err)
 	}
-	return &Downloader{meter: meter{console: console, verb: "downloading"}, board: b, dir: dir, taken: map[string]occupant{}, names: diskname.In(dir)}, nil
+	return &Downloader{meter: meter{console: console, verb: "downloading"}, board: b, dir: dir, taken: map[string]occupant{}, names: workpath.NamesIn(dir)}, nil
 }
 
 // Fetch downloads the files of some versions. It fails only if further files would fail too.
@@ -89,7 +89,7 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 func renamedLast(files []*boardpb.Attachment) []*boardpb.Attachment {
 	var unchanged, renamed []*boardpb.Attachment
 	for _, f := range files {
-		if diskname.Allowed(f.Name) == f.Name {
+		if workpath.Allowed(f.Name) == f.Name {
 			unchanged = append(unchanged, f)
 		} else {
 			renamed = append(renamed, f)
@@ -106,12 +106,12 @@ func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, want
 	// why is the reason for a note if the file gets an unusual path. failure is the reason for the error if it gets no path.
 	why := "another file has its place"
 	failure := "other names differ from it only in letter case"
-	name := diskname.Allowed(f.Name)
+	name := workpath.Allowed(f.Name)
 	if name != f.Name {
 		why = "Windows forbids its name"
 		failure = "Windows forbids its name, and other files have the name with underscores"
 	}
-	for _, below := range []string{v.Key, diskname.Allowed(v.Ref)} {
+	for _, below := range []string{v.Key, workpath.Allowed(v.Ref)} {
 		place := below + "/" + name
 		path := strings.ToLower(place)
 		switch other, taken := d.taken[path]; {
@@ -123,7 +123,7 @@ func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, want
 		if err := d.names.Add(place); err != nil {
 			why = err.Error()
 			failure = err.Error() + "; download this key alone or on Linux, or save the file from the dashboard"
-			if unfit, is := errors.AsType[*diskname.Error](err); is && unfit.InTheWay() {
+			if unfit, is := errors.AsType[*workpath.NameError](err); is && unfit.InTheWay() {
 				failure = fmt.Sprintf("%v; rename %s, or name another directory", err, filepath.Join(d.dir, unfit.Other))
 			}
 			continue
@@ -145,7 +145,7 @@ func (d *Downloader) fetch(ctx context.Context, v Version, f *boardpb.Attachment
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	err := d.board.DownloadAll(diskname.WithPlace(ctx, place), v.Ref, []*boardpb.Attachment{f}, d.dir, v.Key, d.options())
+	err := d.board.DownloadAll(workpath.WithPlace(ctx, place), v.Ref, []*boardpb.Attachment{f}, d.dir, v.Key, d.options())
 	if err == nil {
 		return nil
 	}

@@ -19,7 +19,7 @@ import (
 	"raftboard/client/worker/attachfile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -60,8 +60,8 @@ func Find(attach Attach, before ...File) ([]File, error) {
 			files = append(files, f)
 			pathOf[f.Name] = f.Path
 		}
-		if len(files) > attachname.MaxFiles {
-			return nil, refuse("pack them into an archive, and attach that", "with %q, there are more than %d files", local, attachname.MaxFiles)
+		if len(files) > filelist.MaxFiles {
+			return nil, refuse("pack them into an archive, and attach that", "with %q, there are more than %d files", local, filelist.MaxFiles)
 		}
 	}
 	// The error of walkApart is reported only now, so that a fault in an earlier path comes first.
@@ -72,7 +72,7 @@ func Find(attach Attach, before ...File) ([]File, error) {
 	for _, f := range files {
 		names = append(names, f.Name)
 	}
-	if err := attachname.CheckAll(names); err != nil {
+	if err := filelist.CheckNames(names); err != nil {
 		return nil, refuse("rename the file, or attach an archive that holds the files", "%v", err)
 	}
 	return files, nil
@@ -89,7 +89,7 @@ func walkApart(attach Attach) ([][]File, error) {
 	firstDir := map[string]string{} // maps a file's name to the parent directory of the first path that gave this name
 	common := commonDirs{}
 	for _, local := range attach.Paths {
-		if len(firstDir) > attachname.MaxFiles {
+		if len(firstDir) > filelist.MaxFiles {
 			break
 		}
 		local = asOnDisk(local)

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 )
 
 func TestFindSkipsRepeatsAndStopsAtTheLimit(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var before []File
-	for i := range attachname.MaxFiles - 1 {
+	for i := range filelist.MaxFiles - 1 {
 		before = append(before, File{Path: strconv.Itoa(i), Name: strconv.Itoa(i)})
 	}
 	for _, name := range []string{"0", "a", "b"} {
@@ -20,7 +20,7 @@ func TestFindSkipsRepeatsAndStopsAtTheLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if files, err := Find(Attach{Paths: []string{"./0", "a", "./a"}}, before...); err != nil || len(files) != attachname.MaxFiles {
+	if files, err := Find(Attach{Paths: []string{"./0", "a", "./a"}}, before...); err != nil || len(files) != filelist.MaxFiles {
 		t.Errorf("%d files: %v", len(files), err)
 	}
 	if _, err := Find(Attach{Paths: []string{"a", "b", "never looked for"}}, before...); err == nil || !strings.Contains(err.Error(), "more than 1000 files") {

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/worker/posts"
+	"raftboard/client/worker/steps"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
@@ -59,7 +59,7 @@ func (a *app) batchEnv(ctx context.Context, leases []*client.Lease) []string {
 // stopped job would lose. If the user has set PYTHONUNBUFFERED, that value comes later in the list, and wins. jobEnv also
 // empties the variables of a step and of a work tree, because inherited ones would belong to the job of an outer worker.
 func (a *app) jobEnv(ctx context.Context) []string {
-	return append([]string{"PYTHONUNBUFFERED=1", strictEnv, posts.StepVariable + "=", treeCheckVariable + "="}, a.remote.ConnectionEnv(ctx)...)
+	return append([]string{"PYTHONUNBUFFERED=1", strictEnv, steps.StepVariable + "=", treeCheckVariable + "="}, a.remote.ConnectionEnv(ctx)...)
 }
 
 // slotVariable tells a command which of the worker's parallel jobs it is, counted from 0.

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"strings"
 
-	"raftboard/client/attempttext"
 	"raftboard/client/jsonform"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/board"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/reasons"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
@@ -56,13 +56,13 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 		}
 	case "parked":
 		word.Style = render.Warn
-		note = reasons.Line(l.GetReason())
+		note = attemptinfo.ReasonLine(l.GetReason())
 	case "done":
 		word.Style = render.Good
 		note = l.GetResultRef()
 	}
 	if note == "" && l.GetReason() != "" {
-		note = reasons.Line(l.GetReason())
+		note = attemptinfo.ReasonLine(l.GetReason())
 	}
 	if note == "" && word.Text == "free" && !l.GetPosted() {
 		note = "not in the queue: deleted, or never posted"
@@ -81,8 +81,8 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
 		note = strings.TrimSuffix(fmt.Sprintf("priority %d; %s", p, note), "; ")
 	}
-	note = attempttext.Join(note, steeringNote(row, now), partialNote(l), attempttext.Landing(row.GetLanding(), attempttext.FewFiles),
-		attempttext.Latest(row.GetRunning()))
+	note = queuetext.Join(note, steeringNote(row, now), partialNote(l), queuetext.Landing(row.GetLanding(), queuetext.FewFiles),
+		queuetext.Latest(row.GetRunning()))
 	ageText := ""
 	if age > 0 || word.Text == "held" {
 		ageText = render.Duration(max(age, 0))
@@ -122,14 +122,14 @@ func waitNote(row *wirepb.LeaseRow, now int64) string {
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
 		if l.GetSleeping() {
-			return attempttext.Suspended(l) + " for another " + left
+			return queuetext.Suspended(l) + " for another " + left
 		}
 		return "free in " + left
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		if l.GetWait() == "" {
 			return blockedNote(row)
 		}
-		note := attempttext.Suspended(l)
+		note := queuetext.Suspended(l)
 		if l.FreeTMs > now {
 			note += " for at most another " + left
 		}
@@ -163,7 +163,7 @@ func blockedNote(row *wirepb.LeaseRow) string {
 	} else if source := l.GetLineage().GetHeldUpBy(); source != "" {
 		outdated = "a result of " + source + " is outdated"
 	}
-	return attempttext.Join(needs, after, outdated)
+	return queuetext.Join(needs, after, outdated)
 }
 
 // steeringNote says what a queue rule, an assignment, a time limit or a retry means for an item that has not ended.
@@ -182,5 +182,5 @@ func steeringNote(row *wirepb.LeaseRow, now int64) string {
 		left := max(0, l.GetAcquiredTMs()+limit-now)
 		notes = append(notes, fmt.Sprintf("time limit %s, %s left", render.Duration(limit), render.Duration(left)))
 	}
-	return attempttext.Join(append(notes, retriedText(l.GetRetried()))...)
+	return queuetext.Join(append(notes, retriedText(l.GetRetried()))...)
 }

@@ -15,7 +15,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/transfer"
-	"raftboard/fsm/counts"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errcode"
 )
@@ -87,7 +87,7 @@ func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bo
 	cmd := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}
 	if inJob {
 		own := &boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}
-		cmd.WithReport = counts.Report(own, countFileOf(own).Read().Unsent())
+		cmd.WithReport = attemptinfo.CountsReport(own, countFileOf(own).Read().Unsent())
 	}
 	return a.lease(ctx, "completed", op.Key, cmd)
 }

@@ -13,7 +13,7 @@ import (
 	"raftboard/client/worker/attachfile"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/fsm/attachname"
+	"raftboard/fsm/filelist"
 	"raftboard/internal/hint"
 )
 
@@ -40,7 +40,7 @@ func (o *outputFlags) check(flags *pflag.FlagSet, requireFinish bool) error {
 	if flags.Changed("as-file") {
 		given = append(given, "--as-file")
 		isPlainName := filepath.IsLocal(o.asFile) && filepath.Base(o.asFile) == o.asFile && !attachfile.Skip.LeavesOut(o.asFile)
-		if !isPlainName || attachname.Check(o.asFile) != nil {
+		if !isPlainName || filelist.CheckName(o.asFile) != nil {
 			return exitcode.Usagef("--as-file report.txt", "--as-file %q is not the name of a file, or has a directory, or is hidden", o.asFile)
 		}
 	}

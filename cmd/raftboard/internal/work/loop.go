@@ -9,7 +9,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
@@ -22,7 +22,7 @@ import (
 func (a *app) defaultLease(ctx context.Context, key, pattern string) time.Duration {
 	answer, _ := a.remote.Describe(ctx) // the claim itself reports a failure
 	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
-		if ns.GetLeaseMs() > 0 && (ns.GetPattern() == pattern || keyset.Match(ns.GetPattern(), key+pattern)) {
+		if ns.GetLeaseMs() > 0 && (ns.GetPattern() == pattern || keynames.Match(ns.GetPattern(), key+pattern)) {
 			return time.Duration(ns.GetLeaseMs()) * time.Millisecond
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/fsm/counts"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -58,7 +58,7 @@ func (a *app) add(ctx context.Context, held *boardpb.LeaseRef, amounts []*boardp
 	if len(now.Added()) == 0 { // the job's directory is gone too
 		now = known
 	}
-	return a.deliver(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: counts.Report(held, now.Added())}})
+	return a.deliver(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: attemptinfo.CountsReport(held, now.Added())}})
 }
 
 // deliver sends additions that no worker knows of to the board. Inside a job it waits out an outage, because the job's next
@@ -139,7 +139,7 @@ func confirmCounts(ctx context.Context, held *client.Lease, totals []*boardpb.Co
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if _, err := held.Loop().Board().Report(ctx, counts.Report(held.For(), totals).Attempts...); err != nil {
+	if _, err := held.Loop().Board().Report(ctx, attemptinfo.CountsReport(held.For(), totals).Attempts...); err != nil {
 		return fmt.Errorf("sums and budgets may lack the counts of %s: %w", held.Key(), err)
 	}
 	return nil

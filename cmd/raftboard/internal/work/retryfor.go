@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
-	"raftboard/client/worker/failkind"
+	"raftboard/client/worker/workerlimit"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
 )
@@ -29,7 +29,7 @@ func checkRetryFor(flags *pflag.FlagSet, opts client.WorkOptions) error {
 // withKind marks the failures of a command that get no extra tries under --retry-for.
 func withKind(err error) error {
 	if exit, exited := errors.AsType[*job.ExitError](err); exited && exit.Crashed() {
-		return failkind.Crash(err)
+		return workerlimit.AsCrash(err)
 	}
 	return err
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/client/worker/failkind"
 	"raftboard/client/worker/kept"
+	"raftboard/client/worker/workerlimit"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
@@ -411,7 +411,7 @@ func (a *app) failureOfUnread(f *runFlags, files jobFiles, unread error) error {
 	case refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING):
 		problem = "the result is not UTF-8; write it to a file in $RAFTBOARD_OUT"
 	default:
-		return failkind.Check(errors.New("the result could not be read"))
+		return workerlimit.AsFailedCheck(errors.New("the result could not be read"))
 	}
 	var result []byte
 	// A pipe cannot be read again. A file that is too large to be copied, or unreadable, still lies where the command has written it.

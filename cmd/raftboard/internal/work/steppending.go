@@ -8,7 +8,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/fsm/counts"
+	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 )
@@ -21,7 +21,7 @@ func storePendingSteps(ctx context.Context, in string, lease *client.Lease, warn
 		return
 	}
 	// The job's unsent counts, such as tokens or dollars, are stored together with the steps.
-	spent := counts.Report(lease.For(), job.CountFileOf(in, lease.For()).Read().Unsent())
+	spent := attemptinfo.CountsReport(lease.For(), job.CountFileOf(in, lease.For()).Read().Unsent())
 	for _, op := range job.StepDirOf(in).Pending(lease.For()) {
 		if err := storeAfterOutage(ctx, lease, op, spent); err != nil {
 			warn(fmt.Sprintf("warning: the step %s of %s was not stored, so it will run again: %v", op.Steps[0].Name, op.Key, err))

@@ -18,7 +18,6 @@ import (
 	"raftboard/client"
 	"raftboard/client/jsonform"
 	"raftboard/client/worker/kept"
-	"raftboard/client/worker/posts"
 	"raftboard/client/worker/steps"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -210,7 +209,7 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) (pri
 	var out stepOutput
 	hadInput := a.hasInputLeft()
 	cmd := program.Command(argv...)
-	cmd.Env = append(cmd.Environ(), posts.StepVariable+"="+name)
+	cmd.Env = append(cmd.Environ(), steps.StepVariable+"="+name)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.console.Stdin, &out, a.console.Stderr
 	cmd.WaitDelay = 2 * time.Second
 	err := job.AsExitError(starter.Run(context.WithoutCancel(ctx), cmd))
@@ -275,7 +274,7 @@ raftboard steps claims/half`,
 			view := render.View{Object: render.From(jsonform.Steps(q.Key, all)), Table: &render.Table{Columns: render.Cols("STEP", "SIZE", "WORKER", "GEN", "STORED")}}
 			rows := asOneRow(all.Steps, "__langgraph__/", "(checkpoints of LangGraph)")
 			rows = asOneRow(rows, steps.KeptPrefix, "(notes of kept output)")
-			for _, row := range asOneRow(rows, posts.StepPrefix, "(keys of posted items)") {
+			for _, row := range asOneRow(rows, steps.PostStepPrefix, "(keys of posted items)") {
 				view.Table.Row(row.Step.Name, render.Bytes(row.Bytes), row.Step.Author, cli.Num(row.Step.Generation), render.Time(row.Step.WallMs))
 			}
 			for _, row := range all.Steps {

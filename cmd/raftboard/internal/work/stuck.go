@@ -7,11 +7,10 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/keyset"
-	"raftboard/client/worker/diskname"
+	"raftboard/client/keynames"
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/work/internal/repeats"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
@@ -21,14 +20,14 @@ import (
 // with the same reason share a line. parkedShown says that the queue's own parked items have been printed already, so they
 // are left out.
 func (d *workDisplay) listCauses(e *client.StuckError, parkedShown bool) string {
-	var reasons []repeats.Text
+	var reasons []failureText
 	var keys []string // keys[i] lists the items that have reasons[i]
 	for _, item := range e.Causes {
-		if parkedShown && item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED && keyset.Match(e.Pattern, item.GetKey()) {
+		if parkedShown && item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED && keynames.Match(e.Pattern, item.GetKey()) {
 			continue
 		}
-		reason := repeats.Text{Words: cli.StuckReason(item), Names: repeats.NamesOf(item.GetKey(), nil)}
-		same := slices.IndexFunc(reasons, func(listed repeats.Text) bool { return repeats.SameReason(listed, reason) })
+		reason := failureText{Words: cli.StuckReason(item), Names: itemNamesOf(item.GetKey(), nil)}
+		same := slices.IndexFunc(reasons, func(listed failureText) bool { return sameReason(listed, reason) })
 		if same >= 0 && d.folder != nil {
 			keys[same] += ", " + item.GetKey()
 		} else {
@@ -87,7 +86,7 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 		lines = append(lines, fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d %s%s", e.Pattern, e.Parked, e.Stuck, stuck, causes))
 	}
 	if e.Stranded != nil { // some items have files that no worker's disk can hold
-		lines = append(lines, diskname.StrandedText(e.Stranded))
+		lines = append(lines, workpath.StrandedText(e.Stranded))
 		hints = append(hints, a.console.Hint("start a worker on Linux, or attach the files under other names; {why $key} shows the names", cmp.Or(e.Stranded.Key, "KEY")))
 	}
 	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(hints, "; "), Msg: strings.Join(lines, "\n")}
@@ -97,7 +96,7 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 // the keys of the parked items among e.Causes, which may be prerequisites from another queue. e.Parked counts only the parked items
 // of the worker's own queue.
 func parkedHintTargets(e *client.StuckError, parked []string) (toRetry, toList string) {
-	someAreElsewhere := slices.ContainsFunc(parked, func(key string) bool { return !keyset.Match(e.Pattern, key) })
+	someAreElsewhere := slices.ContainsFunc(parked, func(key string) bool { return !keynames.Match(e.Pattern, key) })
 	switch {
 	case !someAreElsewhere:
 		toList = e.Pattern

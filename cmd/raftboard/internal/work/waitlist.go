@@ -12,7 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/fsm/reasons"
+	"raftboard/fsm/attemptinfo"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -73,7 +73,7 @@ func viewOfWaits(key string, all *wirepb.WaitsAnswer) render.View {
 func viewOfAwaited(key string, all *wirepb.WaitsAnswer) render.View {
 	view := render.View{Table: &render.Table{Empty: "no items", Columns: render.Cols("KEY", "STATUS", "FOR", "BY", "NOTE")}}
 	for _, row := range all.Items {
-		view.Table.Row(row.Key, row.Status, row.Assignee, row.By, cmp.Or(row.Unreadable, reasons.Line(row.Reason), row.ResultRef))
+		view.Table.Row(row.Key, row.Status, row.Assignee, row.By, cmp.Or(row.Unreadable, attemptinfo.ReasonLine(row.Reason), row.ResultRef))
 		view.Names = append(view.Names, row.Key)
 	}
 	view.SetList(jsonform.Waits(key, all), "items")

@@ -16,7 +16,6 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/worker/posts"
 	"raftboard/client/worker/steps"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -122,7 +121,7 @@ func (w *stepWait) readFlags(c *cobra.Command, args []string) error {
 
 func (w *stepWait) wait(ctx context.Context, loop *client.Loop, moreKeys []string) error {
 	if job.InStep() {
-		return steps.WaitInStep(w.name, cli.Getenv(posts.StepVariable))
+		return steps.WaitInStep(w.name, cli.Getenv(steps.StepVariable))
 	}
 	// Read the keys first, because closeGate would hold back a "raftboard post" that writes them to our standard input.
 	keys, err := w.readKeys(moreKeys)

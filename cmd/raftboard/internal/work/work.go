@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
@@ -429,8 +429,8 @@ func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) 
 		a.console.WarnOfWrite(r)
 	}
 	// Under work --git, a completion is only an offer. It counts once the worker has merged the job's changes.
-	if attempttext.Offered(r) {
-		return a.console.PrintResult(r, "offered "+key+"; "+attempttext.AfterOffer)
+	if queuetext.Offered(r) {
+		return a.console.PrintResult(r, "offered "+key+"; "+queuetext.AfterOffer)
 	}
 	text := fmt.Sprintf("%s %s  generation %d  rev %d", did, key, r.GetGeneration(), r.GetRev())
 	if r.GetResultRef() != "" {

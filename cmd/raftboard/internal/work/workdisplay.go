@@ -18,14 +18,13 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/worker/diskname"
-	"raftboard/client/worker/failkind"
 	"raftboard/client/worker/kept"
+	"raftboard/client/worker/workerlimit"
+	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/land"
-	"raftboard/cmd/raftboard/internal/work/internal/repeats"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/budgettext"
@@ -44,8 +43,8 @@ type workDisplay struct {
 	endings    sync.Map      // the errors of commands by attemptID, until their attempts are shown
 	postponed  *rate.Limiter // limits the lines about postponements and waits, which may go on all night
 
-	folder *repeats.Folder // folds repeated failures; nil if every attempt is shown. It prints, so do not hold mu when calling it
-	jobs   sync.Map        // the *repeats.Job of each running attempt, by attemptID
+	folder *repeatFolder // folds repeated failures; nil if every attempt is shown. It prints, so do not hold mu when calling it
+	jobs   sync.Map      // the *repeats.Job of each running attempt, by attemptID
 
 	mu        sync.Mutex
 	latest    client.WorkProgress
@@ -137,7 +136,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		return
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)
-	if d.retriesFor && failkind.Of(at.Err) == boardpb.FailureKind_FAILURE_KIND_CRASH { // say so, because a crash gets no extra tries
+	if d.retriesFor && workerlimit.KindOf(at.Err) == boardpb.FailureKind_FAILURE_KIND_CRASH { // say so, because a crash gets no extra tries
 		text += " crashed"
 	}
 	if d.retriesFor && at.Outcome == client.AttemptFailed && at.RetryAfter > 0 {
@@ -163,7 +162,7 @@ func (d *workDisplay) isNoise(at client.Attempt) bool {
 	if errors.Is(at.Err, land.ErrCannotStart) {
 		return true
 	}
-	_, unfitDisk := errors.AsType[*diskname.Error](at.Err)
+	_, unfitDisk := errors.AsType[*workpath.NameError](at.Err)
 	ofFiles := unfitDisk || errors.Is(at.Err, client.ErrStoreUnavailable) || errors.Is(at.Err, job.ErrNoDirs)
 	return at.Outcome == client.AttemptPostponed && (ofFiles || !d.postponed.Allow())
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"raftboard/client"
-	"raftboard/client/keyset"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
@@ -63,7 +63,7 @@ func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line command
 // "raftboard dev --any-key" also answers reads of undeclared keys.
 func (a *app) isDeclared(ctx context.Context, key string) bool {
 	described, _ := a.remote.Describe(ctx) // the first claim reports any trouble
-	covers := func(ns *boardpb.Namespace) bool { return keyset.Match(ns.GetPattern(), key) }
+	covers := func(ns *boardpb.Namespace) bool { return keynames.Match(ns.GetPattern(), key) }
 	return slices.ContainsFunc(described.GetHead().GetSettings().GetNamespaces(), covers)
 }
 

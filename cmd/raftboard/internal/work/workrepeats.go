@@ -4,13 +4,12 @@ import (
 	"errors"
 
 	"raftboard/client"
-	"raftboard/cmd/raftboard/internal/work/internal/repeats"
 )
 
 // foldRepeats makes a terminal show a repeated failure once, with a count. Other output keeps every line, because programs read it.
 func (d *workDisplay) foldRepeats() {
 	if d.a.console.StderrTerminal && !d.a.g.Verbose && !d.a.g.Quiet {
-		d.folder = &repeats.Folder{Say: d.say}
+		d.folder = &repeatFolder{Say: d.say}
 	}
 }
 
@@ -26,7 +25,7 @@ func (d *workDisplay) begin(lease *client.Lease, input []byte) {
 // shown before. Call begin first.
 func (d *workDisplay) outputOf(lease *client.Lease, prefix string) func(lines []byte) {
 	stored, _ := d.jobs.Load(attemptID{lease.Key(), lease.Attempt()})
-	if j, folds := stored.(*repeats.Job); folds {
+	if j, folds := stored.(*foldedJob); folds {
 		return j.Filter(d.linesOf(prefix))
 	}
 	return d.linesOf(prefix)
@@ -38,7 +37,7 @@ func (d *workDisplay) isRepeat(at client.Attempt, reason string) bool {
 		return false
 	}
 	stored, _ := d.jobs.LoadAndDelete(attemptID{at.Key, at.Number})
-	j, began := stored.(*repeats.Job)
+	j, began := stored.(*foldedJob)
 	if !began {
 		j = d.folder.Begin(at.Key, nil)
 	}

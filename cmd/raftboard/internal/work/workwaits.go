@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/client/attempttext"
+	"raftboard/client/queuetext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -93,7 +93,7 @@ func (w *waitWatcher) lookAtQuestions(ctx context.Context, counts string) {
 // explain says why a group of failed items waits. It prints nothing, and returns false, if they only wait for a free
 // worker.
 func (w *waitWatcher) explain(wait *wirepb.RetryWait) bool {
-	text := "waiting: " + attempttext.Waiting(wait) + "; " + w.display.a.console.Worded(attempttext.HowToEnd(wait))
+	text := "waiting: " + queuetext.Waiting(wait) + "; " + w.display.a.console.Worded(queuetext.HowToEnd(wait))
 	switch {
 	// The items' last attempts wait for an outage to end. Say so even under --quiet: the worker may run no job
 	// in all that time, and would seem to hang.

@@ -1,0 +1,143 @@
+package attempts
+
+import (
+	"hash/fnv"
+
+	"raftboard/fsm/leaseinfo"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// A slot runs one job of a worker at a time, and claims through a loop, its session. A failed item should be tried next somewhere else,
+// in case its worker or slot is broken. This file ranks the slots of all workers for a retry, and decides whether the slot that asks
+// must leave the item to a better one.
+
+// preferenceMs is how long a retry waits for a better slot. That is enough for an idle one to ask.
+const preferenceMs = 2000
+
+// RetryBoard is a Txn or a View, so that a read explains a decision by the rule that makes it.
+type RetryBoard interface {
+	T() int64
+	Lease(key string) *boardpb.Lease
+	Loop(id string) *boardpb.Loop
+	FairGroup(key string) string
+	StreakNamed(name string) *boardpb.FailureStreak
+	FailureStreak(*boardpb.Loop) *boardpb.FailureStreak
+	Workers(each func(*boardpb.Loop))
+}
+
+// Fleet compares the slot of one loop with all others. It caches the workers, so it is valid only for one decision or one
+// read.
+type Fleet struct {
+	board   RetryBoard
+	loop    *boardpb.Loop
+	workers []worker
+}
+
+type worker struct {
+	loop    *boardpb.Loop
+	hash    uint64
+	pattern state.Pattern
+}
+
+// NewFleet returns the Fleet for the slot that claims through a loop.
+func NewFleet(b RetryBoard, loop *boardpb.Loop) *Fleet { return &Fleet{board: b, loop: loop} }
+
+// hashOf identifies the worker of a loop. A failed item stores this hash, because each of its versions would otherwise
+// hold the worker's whole name.
+func hashOf(loop *boardpb.Loop) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(state.WorkerOf(loop)))
+	return h.Sum64()
+}
+
+// takesRetries tells whether a retry may be left to a worker. It is false for a worker that is shutting down. It is also false for
+// a failing worker without retry_for_ms, which leaves items to the other workers itself: each side would wait for the other.
+func (f *Fleet) takesRetries(worker *boardpb.Loop) bool {
+	record := f.board.FailureStreak(worker)
+	mayLeaveToOthers := RetryForMs(worker) == 0 && record.GetFailures() > 0
+	return !mayLeaveToOthers && !record.GetHistory().GetDraining()
+}
+
+// findSlot looks for a slot that may take an item and for which fits returns true. It returns that slot's worker, or nil.
+func (f *Fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool) *boardpb.Loop {
+	if f.workers == nil {
+		f.board.Workers(func(loop *boardpb.Loop) {
+			if f.takesRetries(loop) {
+				pattern, _ := state.ParsePattern(loop.Process.Pattern) // the board has checked it
+				f.workers = append(f.workers, worker{loop, hashOf(loop), pattern})
+			}
+		})
+	}
+	for _, w := range f.workers {
+		if !w.pattern.Match(l.Key) || !leaseinfo.IsWorkFor(l, w.loop.Principal) || !leaseinfo.FitsDisk(l, f.board.FailureStreak(w.loop)) {
+			continue
+		}
+		for slot := range Slots(w.loop) {
+			if fits(w, slot) {
+				return w.loop
+			}
+		}
+	}
+	return nil
+}
+
+func (f *Fleet) hasSecondSlot(l *boardpb.Lease) bool {
+	own := hashOf(f.loop)
+	return f.findSlot(l, func(w worker, _ uint32) bool { return w.hash != own || Slots(w.loop) > 1 }) != nil
+}
+
+// The ranks of a slot for a retry, from the best to the worst.
+const (
+	otherWorker = iota
+	otherSlot
+	sameSlot
+	slowSlot
+	sameSlotWhenAnotherIsDue
+)
+
+func (f *Fleet) rank(l *boardpb.Lease, w worker, slot uint32) int {
+	isSameWorker := w.hash == l.Retries.WorkerHash
+	isSameSlot := isSameWorker && (slot == l.Retries.Slot || Slots(w.loop) == 1)
+	switch {
+	case isSameSlot && (l.Retries.NeedsSecondSlot || l.Retries.HandedOver):
+		return sameSlotWhenAnotherIsDue
+	case SlotOf(f.board, w.loop, slot).isSlowFor(l.Key):
+		return slowSlot
+	case isSameSlot:
+		return sameSlot
+	case isSameWorker:
+		return otherSlot
+	}
+	return otherWorker
+}
+
+// LeavesTo returns the worker of a better slot for which a ready item waits, or nil if the slot that asks may take it.
+// last says that the item's next attempt may park it.
+func (f *Fleet) LeavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
+	if l.Retries.GetWorkerHash() == 0 || !f.isWorthWaiting(l, last) {
+		return nil
+	}
+	own := f.rank(l, worker{loop: f.loop, hash: hashOf(f.loop)}, f.loop.Process.GetSlot())
+	if own == otherWorker {
+		return nil
+	}
+	return f.findSlot(l, func(w worker, slot uint32) bool { return f.rank(l, w, slot) < own })
+}
+
+// isWorthWaiting tells whether an item may still wait for a better slot. The wait begins when the pause after its failure is over.
+func (f *Fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
+	waitedMs := f.board.T() - l.EndedTMs - l.Retries.PauseMs // below 0 if somebody has ended the pause early
+	switch {
+	// HandedOver means that the item has failed on a slot that has never succeeded. So it waits longer for a second slot.
+	case !last && l.Retries.HandedOver:
+		return 0 <= waitedMs && waitedMs < longestRetryPauseMs
+	case !last:
+		return 0 <= waitedMs && waitedMs < preferenceMs
+	// This is the last attempt at an item that a job has posted. That job may occupy the better slot while it waits for the item,
+	// so the item's wait needs a limit.
+	case l.GetLineage().GetParentPoster() != "":
+		return 0 <= waitedMs && waitedMs < l.Retries.RetryForMs
+	}
+	return true // A last attempt waits without limit, because a broken slot is always free, while the others may be busy for hours.
+}
