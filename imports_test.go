@@ -89,7 +89,8 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 			}
 		}
 	}
-	// planted is empty without the build tag faults, two only read and write durations, and lazyregexp waits only to compile.
+	// planted is empty without the build tag faults, and lazyregexp waits only to compile. With the other two, the state machine
+	// only writes amounts and durations.
 	for _, harmless := range []string{"internal/testing/planted", "internal/units", "internal/budgettext", "internal/lazyregexp"} {
 		delete(parts, harmless)
 	}

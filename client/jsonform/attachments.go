@@ -13,14 +13,14 @@ func Attachment(a *boardpb.Attachment) Object {
 	return o
 }
 
-// Attachments lists the files of a version.
-func Attachments(files []*boardpb.Attachment) []Object { return Each(files, Attachment) }
+// attachments lists the files of a version.
+func attachments(files []*boardpb.Attachment) []Object { return Each(files, Attachment) }
 
 // addAttachments adds the list of files, unless it is empty. AddSet would do the same, but would allocate even for a record
 // without files.
 func addAttachments(o *Object, name string, files []*boardpb.Attachment) {
 	if len(files) > 0 {
-		o.Add(name, Attachments(files))
+		o.Add(name, attachments(files))
 	}
 }
 
@@ -28,7 +28,7 @@ func addAttachments(o *Object, name string, files []*boardpb.Attachment) {
 func AttachmentsRow(row *wirepb.AttachmentsRow) Object {
 	o := Obj("ref", row.GetRef())
 	o.AddSet("prerequisite", row.GetPrerequisite())
-	o.Add("attachments", Attachments(row.GetAttachments()))
+	o.Add("attachments", attachments(row.GetAttachments()))
 	o.AddSet("withheld", row.GetWithheld())
 	AddMark(&o, row.GetMark())
 	return o

@@ -51,8 +51,8 @@ func processRow(row *wirepb.ProcessRow) Object {
 	return o
 }
 
-// Attempt describes one attempt at an item. It is nil for nil.
-func Attempt(row *wirepb.AttemptRow) Object {
+// attempt describes one attempt at an item. It is nil for nil.
+func attempt(row *wirepb.AttemptRow) Object {
 	if row == nil {
 		return nil
 	}
@@ -104,14 +104,14 @@ func landing(l *wirepb.Landing) Object {
 
 // Logs is the attempts at an item, and the output of one of them.
 func Logs(rev uint64, key string, a *wirepb.LogsAnswer) Object {
-	return Obj("rev", rev, "key", key, "status", a.GetStatus().Word(), "attempts", Each(a.GetAttempts(), Attempt), "sums", Sums(a.GetSums()),
-		"generation", a.GetGeneration(), "pieces", Each(a.GetPieces(), LogPiece), "next_stdout", a.GetNextStdout(),
+	return Obj("rev", rev, "key", key, "status", a.GetStatus().Word(), "attempts", Each(a.GetAttempts(), attempt), "sums", Sums(a.GetSums()),
+		"generation", a.GetGeneration(), "pieces", Each(a.GetPieces(), logPiece), "next_stdout", a.GetNextStdout(),
 		"next_stderr", a.GetNextStderr(), "more", a.GetMore(), "logs_off", a.GetLogsOff())
 }
 
-// LogPiece is a piece of a job's standard output or standard error. If the caller asked for the raw bytes, they are in "data" as
+// logPiece is a piece of a job's standard output or standard error. If the caller asked for the raw bytes, they are in "data" as
 // base64, and "text" is empty.
-func LogPiece(piece *wirepb.LogPiece) Object {
+func logPiece(piece *wirepb.LogPiece) Object {
 	o := Obj("stdout", piece.Stdout, "text", piece.Text)
 	o.AddSet("data", base64.StdEncoding.EncodeToString(piece.Data))
 	o.AddSet("dropped", piece.Dropped)

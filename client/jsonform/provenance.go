@@ -62,7 +62,7 @@ func traceRow(row *wirepb.TraceRow) Object {
 // commandOf returns the command to suggest for a row.
 func Why(rev uint64, key string, answer *wirepb.WhyAnswer, commandOf func(*wirepb.WhyRow) string) Object {
 	o := Obj("rev", rev, "key", key, "rows", Each(answer.GetRows(), func(r *wirepb.WhyRow) Object { return whyRow(r, commandOf(r)) }))
-	o.AddSet("running", Attempt(answer.GetRunning()))
+	o.AddSet("running", attempt(answer.GetRunning()))
 	o.AddSet("sums", Sums(answer.GetSums()))
 	o.AddSet("landings", Each(answer.GetLandings(), func(l *wirepb.Landing) Object {
 		row := landing(l)

@@ -66,9 +66,9 @@ func Lease(row *wirepb.LeaseRow) Object {
 	o.AddSet("reason", l.GetReason())
 	addReasonLine(&o, "reason_line", l.GetReason())
 	o.AddSet("result_ref", l.GetResultRef())
-	o.AddSet("previous", Previous(l.GetPrevious()))
+	o.AddSet("previous", previous(l.GetPrevious()))
 	if p := leaseinfo.FailureBeforeReleases(l); p != nil {
-		o.Add("last_failure", Previous([]*boardpb.Previous{p})[0])
+		o.Add("last_failure", previous([]*boardpb.Previous{p})[0])
 	}
 	if r := l.GetRounds(); r != nil {
 		o.Add("rounds", Obj("count", r.Count, "reviewer", r.Reviewer, "since", Time(r.SinceWallMs)))
@@ -99,7 +99,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	}
 	o.AddSet("held_back", row.GetHeldBack())
 	o.AddSet("rule", row.GetRule())
-	o.AddSet("retried", Retried(l.GetRetried()))
+	o.AddSet("retried", retried(l.GetRetried()))
 	o.AddSet("time_limit_ms", l.GetTimeLimitMs())
 	o.AddSet("has_attachments", l.GetHasAttachments())
 	o.AddSet("poster", l.GetPoster())
@@ -108,7 +108,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
 		o.AddSet("heartbeat_at", Time(heartbeatWall(row)))
 	}
-	o.AddSet("running", Attempt(row.GetRunning()))
+	o.AddSet("running", attempt(row.GetRunning()))
 	o.AddSet("landing", landing(row.GetLanding()))
 	return o
 }

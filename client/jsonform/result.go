@@ -25,7 +25,7 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("renewed", r.GetRenewed())
 	o.AddSet("late", r.GetLate())
 	o.AddSet("attempts", r.GetAttempts())
-	if file := File(r); file != nil {
+	if file := file(r); file != nil {
 		o.Add("file", file)
 		// The content is also at the top level, as in the answers for a key, a view or a tool.
 		o.AddSet("path", r.File.Path)
@@ -47,15 +47,15 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("locks", Each(r.GetLocks(), PathLock))
 	o.AddSet("reason", r.GetReason())
 	o.AddSet("result_ref", r.GetResultRef())
-	o.AddSet("previous", Previous(r.GetPrevious()))
+	o.AddSet("previous", previous(r.GetPrevious()))
 	o.AddSet("posted_version", r.GetPostedVersion())
-	o.AddSet("needs", Needs(r.GetNeeds()))
+	o.AddSet("needs", needs(r.GetNeeds()))
 	o.AddSet("has_attachments", r.GetHasAttachments())
 	AddMark(&o, r.GetMark())
 	o.AddSet("warning", marktext.WriteWarning(r))
 	addInputNotes(&o, r.GetInputNotes())
 	o.AddSet("depth", r.GetDepth())
-	o.AddSet("retried", Retried(r.GetRetried()))
+	o.AddSet("retried", retried(r.GetRetried()))
 	o.AddSet("time_limit_in_ms", r.GetTimeLimitInMs())
 	o.AddSet("finish_only", r.GetFinishOnly())
 	o.AddSet("rule", r.GetRule())
@@ -77,15 +77,15 @@ func Result(r *boardpb.Result) Object {
 			o.Add("message", "offered; "+queuetext.AfterOffer)
 		}
 	}
-	AddRefusal(&o, r)
+	addRefusal(&o, r)
 	if len(r.GetResults()) > 0 {
 		o.Add("results", Each(r.GetResults(), Result))
 	}
 	return o
 }
 
-// AddRefusal adds what a refusal carries.
-func AddRefusal(o *Object, r *boardpb.Result) {
+// addRefusal adds what a refusal carries.
+func addRefusal(o *Object, r *boardpb.Result) {
 	o.AddSet("message", r.GetMessage())
 	o.AddSet("hint", r.GetHint())
 	o.AddSet("field", r.GetField())
@@ -111,8 +111,8 @@ func AddRefusal(o *Object, r *boardpb.Result) {
 	}
 }
 
-// Previous lists the earlier attempts at an item.
-func Previous(list []*boardpb.Previous) []Object {
+// previous lists the earlier attempts at an item.
+func previous(list []*boardpb.Previous) []Object {
 	var out []Object
 	for _, p := range list {
 		o := Obj("owner", p.GetOwner(), "generation", p.GetGeneration(),
@@ -131,8 +131,8 @@ func Previous(list []*boardpb.Previous) []Object {
 	return out
 }
 
-// Needs lists the prerequisites of an item, with the refs of their results.
-func Needs(list []*boardpb.Need) (out []Object) {
+// needs lists the prerequisites of an item, with the refs of their results.
+func needs(list []*boardpb.Need) (out []Object) {
 	for _, need := range list {
 		o := Obj("key", need.GetKey())
 		o.AddSet("result_ref", need.GetResultRef())
@@ -168,8 +168,8 @@ func Counts(c *boardpb.NamespaceCounts) Object {
 	return o
 }
 
-// File is what an answer says of files.
-func File(r *boardpb.Result) Object {
+// file is what an answer says of files.
+func file(r *boardpb.Result) Object {
 	f := r.GetFile()
 	if f == nil {
 		return nil

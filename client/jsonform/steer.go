@@ -27,8 +27,8 @@ func Steered(s client.Steered, dryRun bool) Object {
 	return o
 }
 
-// Retried says why an item came back. It is nil for nil.
-func Retried(r *boardpb.Retried) Object {
+// retried says why an item came back. It is nil for nil.
+func retried(r *boardpb.Retried) Object {
 	if r == nil {
 		return nil
 	}
@@ -40,8 +40,8 @@ func Retried(r *boardpb.Retried) Object {
 	return o
 }
 
-// Rule is the rule of one pattern.
-func Rule(row *wirepb.RuleRow) Object {
+// rule is the rule of one pattern.
+func rule(row *wirepb.RuleRow) Object {
 	r := row.GetRule()
 	o := Obj("pattern", r.GetPattern(), "paused", r.GetPaused())
 	o.AddSet("max_running", r.GetMaxRunning())
@@ -79,14 +79,14 @@ func Rule(row *wirepb.RuleRow) Object {
 
 // Rules is a list of rules.
 func Rules(rev uint64, rows []*wirepb.RuleRow) Object {
-	return Obj("rev", rev, "rules", Each(rows, Rule))
+	return Obj("rev", rev, "rules", Each(rows, rule))
 }
 
 // QueueSet is the answer to changing a rule, with the rules that overlap its pattern afterwards.
 func QueueSet(res *boardpb.Result, rows []*wirepb.RuleRow) Object {
 	o := Obj("outcome", "ok", "changed", res.GetTally().GetChanged())
 	o.AddSet("replayed", res.GetReplayed())
-	o.Add("rules", Each(rows, Rule))
+	o.Add("rules", Each(rows, rule))
 	return o
 }
 
@@ -97,6 +97,6 @@ func QueueSteering(q *wirepb.QueueAnswer) (o Object) {
 	o.AddSet("for_others", q.GetForOthers())
 	o = append(o, Stranded(q)...)
 	o = append(o, Withdrawn(q)...)
-	o.AddSet("rules", Each(q.GetRules(), Rule))
+	o.AddSet("rules", Each(q.GetRules(), rule))
 	return append(o, StillToPost(q)...)
 }

@@ -124,6 +124,6 @@ func agentObject(row *wirepb.WhoRow) Object {
 	o.AddSet("question", row.Question)
 	o.AddSet("last_seen", Time(row.LastSeenWallMs))
 	o.AddSet("processes", Each(row.Processes, processRow))
-	o.AddSet("running", Each(row.Running, Attempt))
+	o.AddSet("running", Each(row.Running, attempt))
 	return o
 }

@@ -10,15 +10,15 @@ import (
 
 // Conversation is the newest messages of a desk or a thread.
 func Conversation(rev uint64, got *wirepb.ProjectAnswer) Object {
-	o := Obj("rev", rev, "messages", Each(got.GetRows(), Message),
+	o := Obj("rev", rev, "messages", Each(got.GetRows(), message),
 		"truncation", EnumWord(got.GetTruncation().String(), "TRUNCATION_"), "oldest_included", got.GetOldestIncluded())
 	o.AddSet("token", got.GetToken())
 	o.AddSet("text", got.GetText())
 	return o
 }
 
-// Message is one message. Its parent is null if it answers none.
-func Message(row *wirepb.ProjectRow) Object {
+// message is one message. Its parent is null if it answers none.
+func message(row *wirepb.ProjectRow) Object {
 	m := row.GetMessage()
 	var parent any
 	if m.GetParent() > 0 {
@@ -100,7 +100,7 @@ func threadObject(t *wirepb.ThreadRow) Object {
 
 // Delta is the messages that the caller has not accepted yet.
 func Delta(rev uint64, got *wirepb.DeltaAnswer) Object {
-	o := Obj("rev", rev, "messages", Each(got.GetRows(), Message), "token", got.GetToken(), "more", got.GetMore())
+	o := Obj("rev", rev, "messages", Each(got.GetRows(), message), "token", got.GetToken(), "more", got.GetMore())
 	o.AddSet("text", got.GetText())
 	return o
 }
@@ -127,14 +127,14 @@ func Citation(rev uint64, got *wirepb.CitationAnswer) Object {
 		o.Add("kind", EnumWord(kind.String(), "MESSAGE_KIND_"))
 	}
 	if row := got.GetRow(); row != nil {
-		o.Add("message", Message(row))
+		o.Add("message", message(row))
 	}
 	return o
 }
 
 // ArchivedMessage is one line of an archive.
 func ArchivedMessage(row *wirepb.ProjectRow, digest uint64) Object {
-	o := Message(row)
+	o := message(row)
 	o.AddSet("loop", row.Message.Loop)
 	o.Add("archived_by", digest)
 	return o

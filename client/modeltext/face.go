@@ -16,8 +16,8 @@ const (
 	CLI                  // shell commands
 )
 
-// MemoryTool is the single tool that stands for all mem_ tools. Its argument command says which of them is meant.
-const MemoryTool = "shared_memory"
+// memoryTool is the single tool that stands for all mem_ tools. Its argument command says which of them is meant.
+const memoryTool = "shared_memory"
 
 // ParseFace reads the name of a face.
 func ParseFace(name string) (Face, error) {

@@ -72,8 +72,8 @@ func (c Call) advice(r *boardpb.Result) string {
 		if c.Face == GoClient && slices.Contains([]string{"bb_claim", "bb_claims", "bb_finish", "bb_steer"}, tool) {
 			lacksTool = true
 		}
-		if command, ofFiles := strings.CutPrefix(tool, "mem_"); ofFiles && c.Tool == MemoryTool {
-			return MemoryTool + " (command " + command + ")"
+		if command, ofFiles := strings.CutPrefix(tool, "mem_"); ofFiles && c.Tool == memoryTool {
+			return memoryTool + " (command " + command + ")"
 		}
 		return tool
 	}

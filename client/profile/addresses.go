@@ -106,9 +106,9 @@ func (s *AddressSaver) Save(ctx context.Context) (settled bool) {
 	p, same := s.used.reread() // another command may have written it since
 	// A node that is still joining soon has a URL, but asking one that is down costs a second each time. So the pauses between
 	// such tries double: the time since the profile was written (Age) must exceed half the time since its endpoints changed.
-	retriesURLs := len(p.URLs) < len(endpoints) && p.Age() > min(time.Since(p.Changed)/2, urlsAgain)
+	retriesURLs := len(p.URLs) < len(endpoints) && p.age() > min(time.Since(p.Changed)/2, urlsAgain)
 	outdated := heard > s.saved || retriesURLs || !slices.Equal(Behind(endpoints, p.Fixed), p.Endpoints)
-	if !same || !outdated || !p.Writable() {
+	if !same || !outdated || !p.writable() {
 		return true
 	}
 	step.Reset(followWithin)

@@ -197,8 +197,8 @@ func (s Store) Remove(name string) error {
 	return errors.Join(err, os.RemoveAll(p.Dir))
 }
 
-// Age is the time since the settings were written.
-func (p Profile) Age() time.Duration {
+// age is the time since the settings were written.
+func (p Profile) age() time.Duration {
 	info, err := os.Stat(filepath.Join(p.Dir, settingsFile))
 	if err != nil {
 		return 0
@@ -206,8 +206,8 @@ func (p Profile) Age() time.Duration {
 	return time.Since(info.ModTime())
 }
 
-// Writable tells whether Readdress can succeed, which it cannot in a read-only home or a mounted secret.
-func (p Profile) Writable() bool {
+// writable tells whether Readdress can succeed, which it cannot in a read-only home or a mounted secret.
+func (p Profile) writable() bool {
 	f, err := os.CreateTemp(p.Dir, ".new-*")
 	return err == nil && errors.Join(f.Close(), os.Remove(f.Name())) == nil
 }

@@ -56,13 +56,13 @@ func Name(a *wirepb.AttemptRow, all ...*wirepb.AttemptRow) string {
 	return fmt.Sprint("attempt ", a.Attempt)
 }
 
-// Runs tells whether an attempt has not ended.
-func Runs(a *wirepb.AttemptRow) bool { return a.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED }
+// runs tells whether an attempt has not ended.
+func runs(a *wirepb.AttemptRow) bool { return a.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED }
 
 // Course says where an attempt ran, for how long, and how it ended.
 func Course(a *wirepb.AttemptRow, all ...*wirepb.AttemptRow) string {
 	text := Name(a, all...) + labelled(" by ", a.Worker) + labelled(" on ", Where(a.Process))
-	if Runs(a) {
+	if runs(a) {
 		text += " has run for " + span(a.RanMs)
 		if a.QuietMs != nil {
 			text += ", and last printed " + span(*a.QuietMs) + " ago"

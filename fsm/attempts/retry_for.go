@@ -18,8 +18,8 @@ const askAtOnceMs = 10
 // chooseWithRetryFor takes the first item that waits neither for the slot's pause nor for a better slot.
 func (c *chooser) chooseWithRetryFor() {
 	slot := SlotOf(c.x, c.loop, c.loop.Process.GetSlot())
-	fleet := NewFleet(c.x, c.loop)
-	pauseMs := slot.PauseLeftMs()
+	fleet := newFleet(c.x, c.loop)
+	pauseMs := slot.pauseLeftMs()
 	// A slow slot runs one item at a time, so it must wait while its last item still runs.
 	if slot.Streak != nil && c.runningProbe(slot.Streak) != nil {
 		pauseMs = askAgainMs
@@ -53,14 +53,14 @@ func (c *chooser) chooseWithRetryFor() {
 }
 
 // leavesRetry tells whether an item waits for another worker or slot.
-func (c *chooser) leavesRetry(fleet *Fleet, l *boardpb.Lease) bool {
+func (c *chooser) leavesRetry(fleet *fleet, l *boardpb.Lease) bool {
 	if c.keepsApart(l) {
 		return true
 	}
 	if wait, hasKeeper := c.waitForKeeper(c.loop, l); hasKeeper {
 		return wait.Why != ""
 	}
-	if fleet.LeavesTo(l, l.Retries.GetNeedsSecondSlot() || c.nextReachesLimit(l)) == nil {
+	if fleet.leavesTo(l, l.Retries.GetNeedsSecondSlot() || c.nextReachesLimit(l)) == nil {
 		return false
 	}
 	if slotsOf(c.loop) > 0 {
@@ -96,15 +96,15 @@ func endWithRetryFor(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Endin
 	switch e.Cause {
 	case boardpb.EndedBy_ENDED_BY_COMPLETED:
 		NoteSuccess(x, loop, l.Key)
-		if !IsProven(x, loop) {
+		if !isProven(x, loop) {
 			worker := changedWorker(x, loop)
-			MarkProven(worker.History, loop)
+			markProven(worker.History, loop)
 			x.PutFailureStreak(worker)
 		}
 		recordSuccess(x, l, loop) // for the workers with a ride-out that share its queue
 	case boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
 		if e.Failed {
-			NoteFailure(x, loop, l)
+			noteFailure(x, loop, l)
 		}
 	}
 }
@@ -114,12 +114,12 @@ func (h *Health) addSlowSlots(b Board, worker *boardpb.Loop) {
 	slowForAll := uint32(0)
 	for number := range Slots(worker) {
 		slot := SlotOf(b, worker, number)
-		groups := slot.SlowGroups()
-		if len(groups) == 0 || !slot.HasFailedLately() {
+		groups := slot.slowGroups()
+		if len(groups) == 0 || !slot.hasFailedLately() {
 			continue
 		}
-		if len(h.FailingSlots) == 0 || slot.PauseLeftMs() < h.PauseMs {
-			h.Streak, h.PauseMs = slot.Streak, slot.PauseLeftMs()
+		if len(h.FailingSlots) == 0 || slot.pauseLeftMs() < h.PauseMs {
+			h.Streak, h.PauseMs = slot.Streak, slot.pauseLeftMs()
 		}
 		h.FailingSlots = append(h.FailingSlots, number)
 		if slices.Contains(groups, "") { // the slot is slow for all groups of items
@@ -138,7 +138,7 @@ func (h *Health) addSlowSlots(b Board, worker *boardpb.Loop) {
 // ClaimLimit is the limit on attempts for a claim of a loop. asked is the claim's own limit, and 0 means no limit.
 func ClaimLimit(loop *boardpb.Loop, asked uint32) uint32 {
 	if RetryForMs(loop) > 0 {
-		return cmp.Or(asked, DefaultAttempts)
+		return cmp.Or(asked, defaultAttempts)
 	}
 	return asked
 }

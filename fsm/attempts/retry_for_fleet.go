@@ -26,9 +26,9 @@ type RetryBoard interface {
 	Workers(each func(*boardpb.Loop))
 }
 
-// Fleet compares the slot of one loop with all others. It caches the workers, so it is valid only for one decision or one
+// fleet compares the slot of one loop with all others. It caches the workers, so it is valid only for one decision or one
 // read.
-type Fleet struct {
+type fleet struct {
 	board   RetryBoard
 	loop    *boardpb.Loop
 	workers []worker
@@ -40,8 +40,8 @@ type worker struct {
 	pattern state.Pattern
 }
 
-// NewFleet returns the Fleet for the slot that claims through a loop.
-func NewFleet(b RetryBoard, loop *boardpb.Loop) *Fleet { return &Fleet{board: b, loop: loop} }
+// newFleet returns the Fleet for the slot that claims through a loop.
+func newFleet(b RetryBoard, loop *boardpb.Loop) *fleet { return &fleet{board: b, loop: loop} }
 
 // hashOf identifies the worker of a loop. A failed item stores this hash, because each of its versions would otherwise
 // hold the worker's whole name.
@@ -53,14 +53,14 @@ func hashOf(loop *boardpb.Loop) uint64 {
 
 // takesRetries tells whether a retry may be left to a worker. It is false for a worker that is shutting down. It is also false for
 // a failing worker without retry_for_ms, which leaves items to the other workers itself: each side would wait for the other.
-func (f *Fleet) takesRetries(worker *boardpb.Loop) bool {
+func (f *fleet) takesRetries(worker *boardpb.Loop) bool {
 	record := f.board.FailureStreak(worker)
 	mayLeaveToOthers := RetryForMs(worker) == 0 && record.GetFailures() > 0
 	return !mayLeaveToOthers && !record.GetHistory().GetDraining()
 }
 
 // findSlot looks for a slot that may take an item and for which fits returns true. It returns that slot's worker, or nil.
-func (f *Fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool) *boardpb.Loop {
+func (f *fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool) *boardpb.Loop {
 	if f.workers == nil {
 		f.board.Workers(func(loop *boardpb.Loop) {
 			if f.takesRetries(loop) {
@@ -82,7 +82,7 @@ func (f *Fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool
 	return nil
 }
 
-func (f *Fleet) hasSecondSlot(l *boardpb.Lease) bool {
+func (f *fleet) hasSecondSlot(l *boardpb.Lease) bool {
 	own := hashOf(f.loop)
 	return f.findSlot(l, func(w worker, _ uint32) bool { return w.hash != own || Slots(w.loop) > 1 }) != nil
 }
@@ -96,7 +96,7 @@ const (
 	sameSlotWhenAnotherIsDue
 )
 
-func (f *Fleet) rank(l *boardpb.Lease, w worker, slot uint32) int {
+func (f *fleet) rank(l *boardpb.Lease, w worker, slot uint32) int {
 	isSameWorker := w.hash == l.Retries.WorkerHash
 	isSameSlot := isSameWorker && (slot == l.Retries.Slot || Slots(w.loop) == 1)
 	switch {
@@ -112,9 +112,9 @@ func (f *Fleet) rank(l *boardpb.Lease, w worker, slot uint32) int {
 	return otherWorker
 }
 
-// LeavesTo returns the worker of a better slot for which a ready item waits, or nil if the slot that asks may take it.
+// leavesTo returns the worker of a better slot for which a ready item waits, or nil if the slot that asks may take it.
 // last says that the item's next attempt may park it.
-func (f *Fleet) LeavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
+func (f *fleet) leavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
 	if l.Retries.GetWorkerHash() == 0 || !f.isWorthWaiting(l, last) {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (f *Fleet) LeavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
 }
 
 // isWorthWaiting tells whether an item may still wait for a better slot. The wait begins when the pause after its failure is over.
-func (f *Fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
+func (f *fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
 	waitedMs := f.board.T() - l.EndedTMs - l.Retries.PauseMs // below 0 if somebody has ended the pause early
 	switch {
 	// HandedOver means that the item has failed on a slot that has never succeeded. So it waits longer for a second slot.

@@ -11,8 +11,8 @@ const (
 	firstRetryPauseMs   = 1000
 	longestRetryPauseMs = 5 * 60_000
 
-	// DefaultAttempts is the limit of a claim that sets none. Without one, no item would ever have used its attempts.
-	DefaultAttempts = 3
+	// defaultAttempts is the limit of a claim that sets none. Without one, no item would ever have used its attempts.
+	defaultAttempts = 3
 )
 
 // RetryForMs is the time for which the worker of a loop retries an item, or 0 if this package does not apply to it.
@@ -37,7 +37,7 @@ func AfterFailure(b RetryBoard, l *boardpb.Lease, askedMs int64) (r *boardpb.Ret
 	// The time for retries is used up, but the item has attempts left, so it gets the usual pause.
 	case hasAttemptsLeft:
 	// Time and attempts are used up. The item is parked if it has had its extra try on a second slot, or if there is no second slot.
-	case l.Retries.GetNeedsSecondSlot() || !NewFleet(b, loop).hasSecondSlot(l):
+	case l.Retries.GetNeedsSecondSlot() || !newFleet(b, loop).hasSecondSlot(l):
 		return r, true
 	default: // this slot may be broken, so another slot gets one more try
 		r.NeedsSecondSlot = true
@@ -56,7 +56,7 @@ func handsOver(b RetryBoard, l *boardpb.Lease, pauseMs int64) bool {
 		return false
 	}
 	loop := b.Loop(l.Loop)
-	return !IsProven(b, loop) && NewFleet(b, loop).hasSecondSlot(l)
+	return !isProven(b, loop) && newFleet(b, loop).hasSecondSlot(l)
 }
 
 // AfterCrashOrCheck returns the record of an item whose worker crashed or whose result failed a check. Waiting mends

@@ -44,8 +44,8 @@ func SlotOf(b RetryBoard, worker *boardpb.Loop, number uint32) Slot {
 // Slots is how many slots a worker has.
 func Slots(worker *boardpb.Loop) uint32 { return max(1, worker.Process.GetPolicy().GetSlots()) }
 
-// SlowGroups lists the prefixes of the groups for which the slot has slowed down. "" stands for no group in particular.
-func (s Slot) SlowGroups() (prefixes []string) {
+// slowGroups lists the prefixes of the groups for which the slot has slowed down. "" stands for no group in particular.
+func (s Slot) slowGroups() (prefixes []string) {
 	if s.Streak.GetStrikes() >= strikesForAll {
 		return []string{""}
 	}
@@ -82,9 +82,9 @@ func (s Slot) HoldsBack(key string) bool {
 	return s.board.T()-s.Streak.BackOffTMs < RetryForMs(s.worker) || s.board.Lease(key).GetRetries() == nil
 }
 
-// PauseLeftMs is the rest of the pause of a slow slot. There is no pause before its first job as a slow slot, because the strikes may
+// pauseLeftMs is the rest of the pause of a slow slot. There is no pause before its first job as a slow slot, because the strikes may
 // have been bad items.
-func (s Slot) PauseLeftMs() int64 {
+func (s Slot) pauseLeftMs() int64 {
 	if s.Streak.GetProbes() == 0 {
 		return 0
 	}
@@ -92,13 +92,13 @@ func (s Slot) PauseLeftMs() int64 {
 	return max(0, s.Streak.TMs+pauseMs-s.board.T())
 }
 
-// HasFailedLately is false for a slot that is slow only because it has had no item with which to prove itself.
-func (s Slot) HasFailedLately() bool {
+// hasFailedLately is false for a slot that is slow only because it has had no item with which to prove itself.
+func (s Slot) hasFailedLately() bool {
 	return s.Streak != nil && s.board.T()-s.Streak.TMs <= longestRetryPauseMs
 }
 
-// NoteFailure records that the job of a held lease has failed on the slot of a loop.
-func NoteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
+// noteFailure records that the job of a held lease has failed on the slot of a loop.
+func noteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 	s := SlotOf(x, loop, loop.Process.GetSlot())
 	s.Streak = proto.CloneOf(s.Streak)
 	if s.Streak == nil {
@@ -122,7 +122,7 @@ func NoteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 	streak.Rev = x.Rev()
 	streak.Keys = lastOf(append(streak.Keys, strings.Clone(l.Key)), rememberedKeys)
 	// The pause counts from TMs. If the slot is slow only for other groups, TMs stays, so that this failure does not prolong their pause.
-	if s.isSlowFor(l.Key) || len(s.SlowGroups()) == 0 {
+	if s.isSlowFor(l.Key) || len(s.slowGroups()) == 0 {
 		streak.TMs = x.T()
 	}
 	x.PutFailureStreak(streak)

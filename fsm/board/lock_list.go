@@ -23,7 +23,7 @@ const maxLockQueryPaths = 1024
 
 // PathLocks returns a page of locks in the order of their keys. The first page also has the requests that wait.
 func PathLocks(b *state.Board, f LockFilter) (locks, waiting []*boardpb.PathLock, next string, r *boardpb.Result) {
-	if r = CheckLockPaths(f.Paths, 0, maxLockQueryPaths); r != nil {
+	if r = checkLockPaths(f.Paths, 0, maxLockQueryPaths); r != nil {
 		return nil, nil, "", Explain(r)
 	}
 	if f.After != "" && !state.IsPathLock(f.After) {

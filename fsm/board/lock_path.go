@@ -29,7 +29,7 @@ var lockPathsOp = newOp(operation[*boardpb.LockPaths]{level: state.Level3, role:
 		if o.ForClaim != nil && o.DurationMs != nil {
 			return bad("duration_ms", "a lock for an item lasts as long as the item's lease, and takes no duration")
 		}
-		return firstBad(CheckLockPaths(o.Paths, 1, state.MaxLockPaths), checkDuration("duration_ms", o.DurationMs),
+		return firstBad(checkLockPaths(o.Paths, 1, state.MaxLockPaths), checkDuration("duration_ms", o.DurationMs),
 			checkWait(c, o.WaitMs, state.MaxWaitMs), checkRef("for_claim", o.ForClaim), checkWaitingPaths(o))
 	}})
 
@@ -50,8 +50,8 @@ func checkWaitingPaths(o *boardpb.LockPaths) *boardpb.Result {
 // 100 years.
 const boundLockMs = 100 * 365 * 86_400_000
 
-// CheckLockPaths refuses a list that is too short or too long, or has a path that no lock can be on.
-func CheckLockPaths(paths []string, least, most int) *boardpb.Result {
+// checkLockPaths refuses a list that is too short or too long, or has a path that no lock can be on.
+func checkLockPaths(paths []string, least, most int) *boardpb.Result {
 	if len(paths) < least || len(paths) > most {
 		return bad("paths", "%d paths; give %d to %d, or a directory that covers them", len(paths), least, most)
 	}

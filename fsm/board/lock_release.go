@@ -10,7 +10,7 @@ import (
 
 // constant: the operation that unlocks paths.
 var unlockPathsOp = newOp(operation[*boardpb.UnlockPaths]{level: state.Level3, role: writers, surface: leaseSurface, apply: unlockPaths,
-	check: func(o *boardpb.UnlockPaths) *boardpb.Result { return CheckLockPaths(o.Paths, 1, state.MaxLockPaths) },
+	check: func(o *boardpb.UnlockPaths) *boardpb.Result { return checkLockPaths(o.Paths, 1, state.MaxLockPaths) },
 	recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 		recallTally(x, k, r)
 		if k.Outcome == boardpb.Outcome_OUTCOME_OK {

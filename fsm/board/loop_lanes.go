@@ -31,7 +31,7 @@ const (
 )
 
 // constant: the operation forget_lanes.
-var forgetLanesOp = newOp(operation[*boardpb.ForgetLanes]{level: state.Level2, role: everyone, check: checkForgetLanes, manage: ForgetLanes})
+var forgetLanesOp = newOp(operation[*boardpb.ForgetLanes]{level: state.Level2, role: everyone, check: checkForgetLanes, manage: forgetLanes})
 
 func isLane(s string) bool {
 	if len(s) != laneBytes {
@@ -80,9 +80,9 @@ func advanceLane(x *state.Txn, id string, r *boardpb.Result) {
 	r.ForgetLane = ofCaller >= state.IdemPerPrincipal/crowdedDivisor || onBoard >= state.IdemPerBoard/crowdedDivisor
 }
 
-// ForgetLanes drops the last answers of lanes of the caller. It uses up no revision, and it answers the same
+// forgetLanes drops the last answers of lanes of the caller. It uses up no revision, and it answers the same
 // whether or not the board and the lanes exist, so it needs no access to the board.
-func ForgetLanes(s *state.State, c *boardpb.Command, o *boardpb.ForgetLanes) *boardpb.Result {
+func forgetLanes(s *state.State, c *boardpb.Command, o *boardpb.ForgetLanes) *boardpb.Result {
 	if o.Board == state.ClusterBoard || s.BoardExists(o.Board) {
 		x := s.BeginTxn(o.Board, c)
 		for _, name := range o.Lanes {

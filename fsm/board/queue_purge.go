@@ -12,17 +12,17 @@ import (
 
 // constant: the operation purge. The results that it removes may be under any key.
 var purgeOp = newOp(operation[*boardpb.Purge]{level: state.Level2, role: queueAdmins, surface: leaseSurface, flags: alsoKV | says,
-	usesLevel3: (*boardpb.Purge).GetCancelled, check: checkPurge, recall: recallTally, apply: Purge,
+	usesLevel3: (*boardpb.Purge).GetCancelled, check: checkPurge, recall: recallTally, apply: purge,
 	usesLevel7: func(o *boardpb.Purge) bool { return strings.HasSuffix(o.GetAfter(), atKeyAgain) },
 	reach:      func(o *boardpb.Purge) Reach { return Reach{Keys: []string{o.Pattern}, Whole: !o.KeepResults} }})
 
 // atKeyAgain follows the key in the answer to a step that has not finished with that key.
 const atKeyAgain = " "
 
-// Purge removes finished items with their results. If the pattern meets no namespace of items but one of owned keys, it removes
+// purge removes finished items with their results. If the pattern meets no namespace of items but one of owned keys, it removes
 // those keys instead. One call is a step of bounded size: if it stops early, the answer's Key says where the next step goes on
 // (o.After).
-func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
+func purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 	pattern, _ := state.ParsePattern(o.Pattern) // checked before
 	p := purger{x: x, dryRun: o.DryRun, tally: &boardpb.Tally{}}
 	walk, consider := x.LeaseKeys, func(key string) (finished bool) { p.considerItem(key, o); return true }

@@ -103,10 +103,10 @@ func ServeWait(x *state.Txn, w *boardpb.Wait) (over bool) {
 	return x.Wait(w.Number) == nil
 }
 
-// DefersServing tells whether waiting claims must be served after this commit instead of in it. That is so if the commit adds a
+// defersServing tells whether waiting claims must be served after this commit instead of in it. That is so if the commit adds a
 // rule, which applies only from the next commit on. It is also so if a rule eases: items that the commit has not changed then
 // become claimable, and they may be more urgent than the changed ones.
-func DefersServing(x *state.Txn) bool { return x.AddsRule() || len(wantedRules(x)) > 0 }
+func defersServing(x *state.Txn) bool { return x.AddsRule() || len(wantedRules(x)) > 0 }
 
 // wantedRules returns the patterns of the rules that this Txn eases. It returns nil unless a waiting claim can be granted now.
 func wantedRules(x *state.Txn) []state.Pattern {

@@ -76,15 +76,15 @@ type Matches struct {
 
 // Search finds keys and items in the order of their keys. Its time is linear in what it looks at.
 func Search(b *state.Board, f SearchFilter) (out Matches, r *boardpb.Result) {
-	return SearchFailures(b, f, nil)
+	return searchFailures(b, f, nil)
 }
 
-// SearchFailures is a Search among the parked or retrying items that pass a test. A nil test does not restrict.
-func SearchFailures(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool) (out Matches, r *boardpb.Result) {
+// searchFailures is a Search among the parked or retrying items that pass a test. A nil test does not restrict.
+func searchFailures(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool) (out Matches, r *boardpb.Result) {
 	return SearchReviewed(b, f, failure, nil)
 }
 
-// SearchReviewed is SearchFailures among the items whose review passes a test. If review is not nil, f.Status may be a word
+// SearchReviewed is searchFailures among the items whose review passes a test. If review is not nil, f.Status may be a word
 // that the board does not know: the caller's own name for that test.
 func SearchReviewed(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool, review func(*boardpb.ItemReview) bool) (out Matches, r *boardpb.Result) {
 	s, r := newSearch(b, f, failure, review)

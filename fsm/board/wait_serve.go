@@ -27,7 +27,7 @@ func ServeChanged(x *state.Txn) (rest []string) {
 	keys := byUrgency(slices.DeleteFunc(x.LeaseChanges(), func(c state.ChangedLease) bool { return !mayEndAWait(x, c.Key, c.Lease) }))
 	// Queue rules can make the right order of grants depend on this commit or on each grant. The keys then wait for a later
 	// commit.
-	if len(keys) == 0 || DefersServing(x) || x.TakeTurns(keys) {
+	if len(keys) == 0 || defersServing(x) || x.TakeTurns(keys) {
 		return keys
 	}
 	return Serve(x, keys)

@@ -9,8 +9,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// RecentRevs is how far back Participants looks for writers.
-const RecentRevs = 100_000
+// recentRevs is how far back Participants looks for writers.
+const recentRevs = 100_000
 
 // Participants lists the board's members, sorted by name. It adds as guests all others who have an open loop (a client's
 // session) or who wrote recently.
@@ -37,7 +37,7 @@ func Participants(b *state.Board) []MemberRow {
 		return true
 	})
 	system := board.SystemActor().Principal
-	fromRev := max(b.OldestRev(), b.Rev()-min(b.Rev(), RecentRevs)+1)
+	fromRev := max(b.OldestRev(), b.Rev()-min(b.Rev(), recentRevs)+1)
 	const fromSub, withNotes = 0, false // start at the first event of that rev, and read only changes
 	b.Events(fromRev, fromSub, withNotes, func(e *boardpb.Event) bool {
 		isByAgent := e.Author != "" && e.Author != system

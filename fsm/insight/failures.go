@@ -87,8 +87,8 @@ func InGroup(id string) (func(*boardpb.Lease) bool, *boardpb.Result) {
 	}, nil
 }
 
-// GroupOf returns the id of an item's FailureGroup, or "" if lastFailure finds no failure for the item.
-func GroupOf(l *boardpb.Lease) string {
+// groupOf returns the id of an item's FailureGroup, or "" if lastFailure finds no failure for the item.
+func groupOf(l *boardpb.Lease) string {
 	f, failed := lastFailure(l)
 	if !failed {
 		return ""

@@ -23,10 +23,10 @@ const (
 
 // These are the values of Forecast.Unknown, which says why a forecast has no TimeLeftMs.
 const (
-	UnknownEmpty      = "empty"
-	UnknownPaused     = "paused" // by hand or by a spent budget, as HeldBack says
-	UnknownBlocked    = "blocked"
-	UnknownNoProgress = "no_progress"
+	unknownEmpty      = "empty"
+	unknownPaused     = "paused" // by hand or by a spent budget, as HeldBack says
+	unknownBlocked    = "blocked"
+	unknownNoProgress = "no_progress"
 )
 
 // Forecast is how long the items of a pattern will still take.
@@ -140,15 +140,15 @@ func (p *pace) forecast(nowMs int64) Forecast {
 	bound := p.ruleBound(counts, nowT)
 	switch {
 	case f.Left == 0:
-		f.Unknown = UnknownEmpty
+		f.Unknown = unknownEmpty
 	case bound.stops:
-		f.Unknown, f.Partly = UnknownPaused, bound.partly
+		f.Unknown, f.Partly = unknownPaused, bound.partly
 		f.Rule, f.HeldBack = bound.rule, bound.heldBack
 	case f.Left == counts.Blocked:
-		f.Unknown = UnknownBlocked
+		f.Unknown = unknownBlocked
 	// A queue is not stuck if it only waits for a used-up rate limit or budget to allow the next claim.
 	case p.standsStill(counts, nowMs) && !bound.usedUp:
-		f.Unknown = UnknownNoProgress
+		f.Unknown = unknownNoProgress
 	default:
 		ms := max(1, float64(p.longestDelay(nowT)))
 		if f.PerSecond > 0 {

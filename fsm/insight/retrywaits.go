@@ -81,7 +81,7 @@ func (f *waitFinder) examine(l *boardpb.Lease) {
 	if rideOutMs == 0 && !f.isBeingRetried(l) {
 		return
 	}
-	id := waitID{f.b.Schema().Find(l.Key), GroupOf(l), rideOutMs > 0}
+	id := waitID{f.b.Schema().Find(l.Key), groupOf(l), rideOutMs > 0}
 	if id.failure == "" && !id.ridesOut { // no failure is left to show
 		return
 	}

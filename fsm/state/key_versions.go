@@ -68,18 +68,6 @@ func (s Entries) Messages() []*boardpb.Entry {
 	return all
 }
 
-// Any tells whether one of them passes a test, which must not keep the message.
-func (s Entries) Any(test func(*boardpb.Entry) bool) bool {
-	var e boardpb.Entry
-	for i := range s.list {
-		s.Read(i, &e)
-		if test(&e) {
-			return true
-		}
-	}
-	return false
-}
-
 // writtenFor is the key of the item whose claim a version was written for, or "".
 func (p *packed) writtenFor() string {
 	var e boardpb.Entry

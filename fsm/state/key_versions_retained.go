@@ -233,11 +233,7 @@ func (x *Txn) packedAt(key string, version uint64) *packed {
 	return p
 }
 
-// Spared calls each for the spared versions of a key. each must not change them. What this Txn staged does not show.
-func (x *Txn) Spared(key string, each func(*boardpb.Entry) bool) {
-	x.eachSpared(key, func(p *packed) bool { return each(p.entry()) })
-}
-
+// eachSpared calls each for the spared versions of a key. each must not change them. What this Txn staged does not show.
 func (x *Txn) eachSpared(key string, each func(*packed) bool) {
 	if sparedTable.on(x.b).len() == 0 {
 		return

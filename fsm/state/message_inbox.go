@@ -29,9 +29,9 @@ func inboxOrder(name string) string { return "@" + name + "\x00" }
 // another name. Only an imported board can hold such a name.
 func isInboxName(name string) bool { return name != "" && !strings.Contains(name, "\x00") }
 
-// Answers tells whether a reply comes from somebody other than the author of its parent. A person may post under an agent's name.
+// answers tells whether a reply comes from somebody other than the author of its parent. A person may post under an agent's name.
 // So under the same name, a reply that is not from an agent counts if its kind of author or its session (Loop) differs.
-func Answers(reply, parent *boardpb.Message) bool {
+func answers(reply, parent *boardpb.Message) bool {
 	r, p := reply.GetAuthor(), parent.GetAuthor()
 	if parent == nil || reply.Kind != boardpb.MessageKind_MESSAGE_KIND_CHAT {
 		return false
@@ -46,7 +46,7 @@ func Answers(reply, parent *boardpb.Message) bool {
 // Reaches tells whether a reply goes to the inbox of its parent's author. It does if it comes from somebody else, and also if it
 // comes from another session or job of the same name.
 func Reaches(reply, parent *boardpb.Message) bool {
-	if Answers(reply, parent) {
+	if answers(reply, parent) {
 		return true
 	}
 	if parent == nil || reply.Kind != boardpb.MessageKind_MESSAGE_KIND_CHAT {
@@ -112,7 +112,7 @@ func (b *board) parentOf(m *boardpb.Message) *boardpb.Message {
 
 // closes tells whether a reply closes a question. An agent's reply does not, or the person would never see the question.
 func closes(reply, question *boardpb.Message) bool {
-	return reply.Author.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_AGENT && Answers(reply, question)
+	return reply.Author.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_AGENT && answers(reply, question)
 }
 
 // answersQuestion tells whether a message closes a question that is not archived.

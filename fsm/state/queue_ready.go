@@ -280,7 +280,7 @@ func (x *Txn) FirstClaimableExcept(p Pattern, spaces []*Space, principal string,
 // FirstClaimableWithStaged is FirstClaimable with the items that this Txn has made ready.
 func (x *Txn) FirstClaimableWithStaged(p Pattern, spaces []*Space, principal string) string {
 	offers := make([]offer, 0, 4)
-	x.StagedClaimable(principal, func(l *boardpb.Lease) {
+	x.stagedClaimable(principal, func(l *boardpb.Lease) {
 		if p.Match(l.Key) {
 			offers = append(offers, offer{queued: queued{Priority(l), l.QueuePos, l.Key}, rules: x.b.rulesOf(l.Key)})
 		}
@@ -313,8 +313,8 @@ func (x *Txn) Claimable(l *boardpb.Lease, principal string) bool {
 	return isReady(l) && leaseinfo.InAudience(leaseinfo.Audience(l), principal) && x.HoldOn(l.Key).Why == ""
 }
 
-// StagedClaimable calls each for the items that this Txn has changed and that a principal may claim.
-func (x *Txn) StagedClaimable(principal string, each func(*boardpb.Lease)) {
+// stagedClaimable calls each for the items that this Txn has changed and that a principal may claim.
+func (x *Txn) stagedClaimable(principal string, each func(*boardpb.Lease)) {
 	for _, ch := range x.leasesOfStep() {
 		if x.Claimable(ch.v, principal) {
 			each(ch.v)

@@ -194,13 +194,13 @@ func (v *View) MemoryUsed() uint64  { return v.memory }
 // Memory is what the board counts against the budget.
 func (b *Board) Memory() uint64 { return b.memory }
 
-// EmptyBoardMemory is what a new board with these settings counts.
-func EmptyBoardMemory(settings *boardpb.BoardSettings) uint64 {
+// emptyBoardMemory is what a new board with these settings counts.
+func emptyBoardMemory(settings *boardpb.BoardSettings) uint64 {
 	return uint64(boardMemory + namespaceMemory*len(settings.GetNamespaces()))
 }
 
-// MemoryCeiling is the budget with its reserve.
-func (s *State) MemoryCeiling() uint64 {
+// memoryCeiling is the budget with its reserve.
+func (s *State) memoryCeiling() uint64 {
 	b := BudgetOf(s.cluster)
 	return b.Bytes + b.Reserve()
 }
@@ -210,9 +210,9 @@ func (s *State) atBudget() bool {
 	return s.memoryLoad(s.memory, 0) > withinBudget || s.diskLoad(s.disk, 0) > withinBudget
 }
 
-// MemoryWith is what the cluster would count if this Txn added need more live bytes and committed. It assumes that those bytes
+// memoryWith is what the cluster would count if this Txn added need more live bytes and committed. It assumes that those bytes
 // are a new item, which is the most expensive record. A large value among them counts in full until it is staged.
-func (x *Txn) MemoryWith(need uint64) uint64 {
+func (x *Txn) memoryWith(need uint64) uint64 {
 	item := itemMemory
 	if x.s.hasDiskBudget() {
 		item = discountedItemMemory
@@ -227,7 +227,7 @@ func (x *Txn) MemoryWith(need uint64) uint64 {
 
 // loadsWith is how far need more live bytes would take the cluster into each budget.
 func (x *Txn) loadsWith(need uint64) (memory, disk load) {
-	return x.s.memoryLoad(x.MemoryWith(need), x.s.exempt), x.s.diskLoad(x.diskWith(need), x.s.diskExempt)
+	return x.s.memoryLoad(x.memoryWith(need), x.s.exempt), x.s.diskLoad(x.diskWith(need), x.s.diskExempt)
 }
 
 func (x *Txn) fitsWithin(need uint64, most load) bool {
@@ -247,12 +247,12 @@ func (x *Txn) Shortage(need uint64) *BudgetError {
 	if memory, disk := x.loadsWith(need); disk > memory {
 		return &BudgetError{Disk: x.diskWith(need)}
 	}
-	return &BudgetError{Memory: x.MemoryWith(need)}
+	return &BudgetError{Memory: x.memoryWith(need)}
 }
 
 // ShortageForBoard is nil if the budgets have room for an empty board with these settings.
 func (s *State) ShortageForBoard(settings *boardpb.BoardSettings) *BudgetError {
-	return s.shortageFor(share{memory: EmptyBoardMemory(settings)})
+	return s.shortageFor(share{memory: emptyBoardMemory(settings)})
 }
 
 // ShortageForCopy is nil if the budgets have room for a copy of the named board. That board is in the State of, which is either s

@@ -131,7 +131,7 @@ func (s *State) uploadFits(last, p, carry *boardpb.RestorePart) error {
 	total.exempt += bookkeeping
 	total.disk += uploadBytes(p) - uploadBytes(last)
 	// A backup also has records without live bytes, such as deleted keys. Only the memory budget bounds those.
-	memoryLeft := s.MemoryCeiling() - min(s.MemoryCeiling(), s.memory)
+	memoryLeft := s.memoryCeiling() - min(s.memoryCeiling(), s.memory)
 	total.diskExempt += bookkeeping + memoryLeft/uploadedShare
 	return s.restoreAllows(total)
 }

@@ -194,7 +194,7 @@ func (x *Txn) FiringsLeaveRoomFor(resultBytes uint64) bool {
 }
 
 func (x *Txn) shortageBesideFirings(added uint64) *BudgetError {
-	memory := x.MemoryWith(0) + added
+	memory := x.memoryWith(0) + added
 	exempt := x.s.ExemptMemory()
 	exempt -= min(exempt, x.s.firingsMemory())
 	if firingsGrowUnchecked(x) || x.s.memoryLoad(memory, exempt) != beyondReserve {

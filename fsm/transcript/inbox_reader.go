@@ -146,7 +146,7 @@ func (r *InboxReader) addSession(q InboxQuery, held []*boardpb.Lease) {
 	if loop := b.Loop(q.Loop); loop != nil {
 		all.recent = func(m *boardpb.Message) bool { return m.WallMs >= loop.OpenedWallMs-lateSessionMs }
 	}
-	isForThisSession := func(p *boardpb.Posted) bool { return IsForSession(b, p, q.Name, q.Loop) }
+	isForThisSession := func(p *boardpb.Posted) bool { return isForSession(b, p, q.Name, q.Loop) }
 	r.sources = []source{all, {address: state.AddressOfName(q.Name), after: r.After, ahead: r.Ahead, takes: isForThisSession}}
 	for _, l := range held {
 		at := b.AttemptPosition(l)
@@ -221,9 +221,9 @@ func (r *InboxReader) AnyAfterRev(rev uint64) bool {
 	})
 }
 
-// IsForSession tells whether a message to a name concerns one loop (session) of that name. All messages do, except those that the loop
+// isForSession tells whether a message to a name concerns one loop (session) of that name. All messages do, except those that the loop
 // has sent, and replies that another active loop of the name will read. If loop is "", there is no exception.
-func IsForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
+func isForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
 	if loop == "" {
 		return true
 	}

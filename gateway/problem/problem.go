@@ -18,15 +18,15 @@ func Write(w http.ResponseWriter, r *boardpb.Result) { WriteStatus(w, Status(r),
 
 // WriteStatus is Write with a status that the result alone does not tell.
 func WriteStatus(w http.ResponseWriter, status int, r *boardpb.Result) {
-	WriteFor(w, nextstep.Call{}, status, r)
+	writeFor(w, nextstep.Call{}, status, r)
 }
 
-// WriteFor is like WriteStatus, and fits the member next_step, which tells the caller what to do, to the refused call.
-func WriteFor(w http.ResponseWriter, call nextstep.Call, status int, r *boardpb.Result) {
+// writeFor is like WriteStatus, and fits the member next_step, which tells the caller what to do, to the refused call.
+func writeFor(w http.ResponseWriter, call nextstep.Call, status int, r *boardpb.Result) {
 	WriteWith(w, call, status, r, nil)
 }
 
-// WriteWith is WriteFor with further members at the end.
+// WriteWith is writeFor with further members at the end.
 func WriteWith(w http.ResponseWriter, call nextstep.Call, status int, r *boardpb.Result, more jsonform.Object) {
 	if ms := r.GetRetryAfterMs(); ms > 0 {
 		w.Header().Set("Retry-After", strconv.FormatInt((ms+999)/1000, 10))

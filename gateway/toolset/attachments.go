@@ -82,7 +82,7 @@ func readFile(ctx context.Context, b *client.Board, in readInput) (*client.Obser
 
 // readText shows a page of a file. It fetches only that page, and the start of the file to find out the encoding.
 func readText(ctx context.Context, b *client.Board, row *wirepb.AttachmentsRow, file *boardpb.Attachment, in readInput) (*client.Observation, error) {
-	ctx, cancel := context.WithTimeout(ctx, MaxWait)
+	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 	ref, size := row.Ref, int64(file.Size)
 	end := min(cmp.Or(in.ToByte, size), size)

@@ -17,8 +17,8 @@ import (
 	"raftboard/internal/jsonscan"
 )
 
-// MaxWait caps every wait, because several hosts (the programs that run a model) cut a call off after a minute.
-const MaxWait = 45 * time.Second
+// maxWait caps every wait, because several hosts (the programs that run a model) cut a call off after a minute.
+const maxWait = 45 * time.Second
 
 // Call runs any tool of the catalog. As with client.Board.UseTool, a refusal that the model can act on is
 // an Observation, and the error is for the host.

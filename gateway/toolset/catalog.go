@@ -34,7 +34,7 @@ type Catalog struct{ tools []Tool }
 
 // NewCatalog builds the tools and their schemas.
 func NewCatalog() *Catalog {
-	shared := clientTools(tooldef.All(MaxWait))
+	shared := clientTools(tooldef.All(maxWait))
 	// The last shared tool is bb_search. It goes to the very end, so that the tools of earlier releases keep their places.
 	search := len(shared) - 1
 	return &Catalog{slices.Concat(shared[:search],
@@ -45,7 +45,7 @@ func NewCatalog() *Catalog {
 		optional(supervisor, on(boardpb.Surface_SURFACE_PHASE, supervisorTools()...)),
 		optional(transcript, on(boardpb.Surface_SURFACE_TRANSCRIPT, transcriptTools()...)),
 		optional(moderator, on(boardpb.Surface_SURFACE_TRANSCRIPT, moderatorTools()...)),
-		optional(memory, clientTools(tooldef.MemoryTools(MaxWait))),
+		optional(memory, clientTools(tooldef.MemoryTools(maxWait))),
 		shared[search:])}
 }
 

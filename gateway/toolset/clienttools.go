@@ -26,7 +26,7 @@ func clientTools(defs []tooldef.Def) (tools []Tool) {
 }
 
 func useClientTool(ctx context.Context, a *Agent, d tooldef.Def, input []byte) (seen *client.Observation, err error) {
-	ctx, name := tooldef.WithLongestWait(ctx, MaxWait), d.Name
+	ctx, name := tooldef.WithLongestWait(ctx, maxWait), d.Name
 	switch name {
 	case "bb_list", "bb_read", "bb_search":
 		seen, err = a.board().UseTool(ctx, name, input)

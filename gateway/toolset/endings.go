@@ -265,7 +265,7 @@ func (r endingsReader) events(ctx context.Context, at *endingsCursor, limit int)
 	if at.sub == wholeRev {
 		opts.FromRev++
 	}
-	ctx, cancel := context.WithTimeout(ctx, MaxWait) // without a limit, a watch would keep trying through any outage
+	ctx, cancel := context.WithTimeout(ctx, maxWait) // without a limit, a watch would keep trying through any outage
 	defer cancel()
 	watch, err := r.in.watch(ctx, r.b, opts)
 	if err != nil {

@@ -66,5 +66,5 @@ func (s seconds) orDefault() *int64 {
 }
 
 func (s seconds) wait() time.Duration {
-	return time.Duration(min(s, seconds(MaxWait.Seconds())).millis()) * time.Millisecond
+	return time.Duration(min(s, seconds(maxWait.Seconds())).millis()) * time.Millisecond
 }

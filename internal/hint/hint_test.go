@@ -23,7 +23,7 @@ func TestAShellReadsAnArgumentAsItWas(t *testing.T) {
 		return " -b other"
 	}
 	for _, text := range awkward {
-		line := POSIX.Word(New("{claim $key $more}", text, text), board)
+		line := POSIX.word(New("{claim $key $more}", text, text), board)
 		got, err := exec.Command("sh", "-c", `raftboard() { printf '[%s]' "$@"; }; `+line).Output()
 		if want := "[claim][-b][other][" + text + "][" + text + "]"; err != nil || string(got) != want {
 			t.Errorf("%s gave %s: %v", line, got, err)

@@ -37,9 +37,6 @@ var (
 // Quote makes any text one word of the user's shell.
 func Quote(text string) string { return Local.Quote(text) }
 
-// QuotePOSIX makes any text one word for sh, on every system.
-func QuotePOSIX(text string) string { return POSIX.Quote(text) }
-
 // Quote makes any text one word.
 func (s Syntax) Quote(text string) string {
 	switch {

@@ -19,7 +19,7 @@ func TestWindowsGetsATranslatedTemplateAndUntouchedArguments(t *testing.T) {
 	const reason = "unset RAFTBOARD_AS 'a' @FILE"
 	w := New("$reason: the job's and workers' {purge-done '**'}, {why $key}, --if-version '*', @FILE or unset RAFTBOARD_LOOP", reason, "a/*")
 	want := reason + `: the job's and workers' raftboard purge "**" --state done, raftboard why "a/*", --if-version "*", "@FILE" or Remove-Item Env:RAFTBOARD_LOOP`
-	if got := Windows.Word(w, nil); got != want {
+	if got := Windows.word(w, nil); got != want {
 		t.Errorf("got %s", got)
 	}
 }

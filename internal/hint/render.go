@@ -11,16 +11,16 @@ import (
 )
 
 // Shell renders a hint as text with commands for a POSIX shell, as a node sends it.
-func Shell(w *boardpb.Wording) string { return POSIX.Word(w, nil) }
+func Shell(w *boardpb.Wording) string { return POSIX.word(w, nil) }
 
 // GlobalFlags returns the flags that go after a command, each with a space before it.
 type GlobalFlags func(command string, wanted Flags) string
 
 // ShellWith renders a hint for the user's shell, with global flags in each command.
-func ShellWith(w *boardpb.Wording, flags GlobalFlags) string { return Local.Word(w, flags) }
+func ShellWith(w *boardpb.Wording, flags GlobalFlags) string { return Local.word(w, flags) }
 
-// Word renders a hint with commands in this syntax. The flags may be nil.
-func (s Syntax) Word(w *boardpb.Wording, flags GlobalFlags) string {
+// word renders a hint with commands in this syntax. The flags may be nil.
+func (s Syntax) word(w *boardpb.Wording, flags GlobalFlags) string {
 	return s.render(w, func(name string, words []word) string { return s.command(name, words, flags) })
 }
 

@@ -7,8 +7,8 @@ import (
 
 const space = " \t\r\n"
 
-// ClosingQuote finds the end of the string whose opening quote is text[start]. Without one, it returns len(text).
-func ClosingQuote(text []byte, start int) int {
+// closingQuote finds the end of the string whose opening quote is text[start]. Without one, it returns len(text).
+func closingQuote(text []byte, start int) int {
 	for at := start + 1; ; at++ {
 		distance := bytes.IndexByte(text[at:], '"')
 		if distance < 0 {
@@ -30,7 +30,7 @@ func AppendCompact(out, text []byte) []byte {
 	for at := 0; at < len(text); at++ {
 		switch c := text[at]; c {
 		case '"':
-			end := ClosingQuote(text, at)
+			end := closingQuote(text, at)
 			out, at = append(out, text[at:end+1]...), end
 		case ' ', '\t', '\r', '\n':
 		default:
@@ -47,7 +47,7 @@ func Outline(text []byte) (outline []byte) {
 		if start < 0 {
 			return append(outline, text...)
 		}
-		end := ClosingQuote(text, start) + 1
+		end := closingQuote(text, start) + 1
 		if isName := bytes.HasPrefix(bytes.TrimLeft(text[end:], space), []byte(":")); isName {
 			outline = append(outline, text[:end]...)
 		} else {
@@ -80,7 +80,7 @@ func delimiter(text []byte) int {
 	for at, depth := 0, 0; ; at++ {
 		switch text[at] {
 		case '"':
-			at = ClosingQuote(text, at)
+			at = closingQuote(text, at)
 		case '{', '[':
 			depth++
 		case '}', ']':

@@ -37,7 +37,7 @@ func FuzzElementsAreThoseThatTheStandardDecoderFinds(f *testing.F) {
 
 func TestAStringThatIsCutOffEndsWithTheText(t *testing.T) {
 	for _, text := range []string{`"`, `"a\`, `"a\"`, `"\\\"`} {
-		if got := ClosingQuote([]byte(text), 0); got != len(text) {
+		if got := closingQuote([]byte(text), 0); got != len(text) {
 			t.Errorf("%s ends at %d", text, got)
 		}
 	}

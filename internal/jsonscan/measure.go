@@ -10,7 +10,7 @@ func Measure(text []byte) (values, depth int) {
 	for i := 0; i < len(text); i++ {
 		switch text[i] {
 		case '"':
-			i = ClosingQuote(text, i)
+			i = closingQuote(text, i)
 		case '\\':
 			i++
 		case ',':

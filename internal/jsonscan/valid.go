@@ -14,7 +14,7 @@ func Valid(text []byte) bool {
 		if start < 0 {
 			return json.Valid(append(rest, text...))
 		}
-		end := ClosingQuote(text, start)
+		end := closingQuote(text, start)
 		if end == len(text) || hasControl(text[start:end]) || hasBadEscape(text[start:end]) {
 			return false
 		}

@@ -17,7 +17,4 @@ func Point(name string)                                   { planted.Point(name) 
 func Error(name string) error                             { return planted.Error(name) }
 func Wall(real func() time.Time) func() time.Time         { return planted.Wall(real) }
 func Mono(real func() time.Duration) func() time.Duration { return planted.Mono(real) }
-func WallMs() int64                                       { return planted.WallMs() }
 func Jumbled[T any](list []T) []T                         { return planted.Jumbled(list) }
-func Note(thing, value any)                               { planted.Note(thing, value) }
-func Noted(thing any) any                                 { return planted.Noted(thing) }

@@ -28,7 +28,7 @@ type Error struct {
 	direct, tunnel error
 }
 
-func (e *Error) Error() string { return e.Cause() + " (" + e.NextStep() + ")" }
+func (e *Error) Error() string { return e.Cause() + " (" + e.nextStep() + ")" }
 
 // Unwrap returns the failure of the direct connection.
 func (e *Error) Unwrap() error { return e.direct }
@@ -39,8 +39,8 @@ func (e *Error) Cause() string {
 		strings.TrimSpace("the proxy "+e.proxy.addr), e.proxy.variable, brief(e.tunnel), brief(e.direct))
 }
 
-// NextStep tells a person what to do.
-func (e *Error) NextStep() string {
+// nextStep tells a person what to do.
+func (e *Error) nextStep() string {
 	var step string
 	scheme, form := "http", "http://HOST:PORT"
 	if e.proxy.secure {
@@ -69,7 +69,7 @@ func (e *Error) NextStep() string {
 // It takes one cause for each node.
 func Advice(causes []error) string {
 	if proxied, is := errors.AsType[*Error](errors.Join(causes...)); is {
-		return proxied.NextStep()
+		return proxied.nextStep()
 	}
 	hasRoute := func(err error) bool { return !platform.IsErrno(err, syscall.ENETUNREACH) }
 	if len(causes) == 0 || slices.ContainsFunc(causes, hasRoute) {

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// LargestPiece is the most that Flow.Next allows at once. With its framing, it fits a buffer of gRPC's pool.
-	LargestPiece  = 1<<20 - 64
+	// largestPiece is the most that Flow.Next allows at once. With its framing, it fits a buffer of gRPC's pool.
+	largestPiece  = 1<<20 - 64
 	smallestPiece = 4 << 10
 
 	smallestWindow, largestWindow = 32 << 10, 16 << 20
@@ -70,7 +70,7 @@ func (f *Flow) Next(left int64) int64 {
 	if own := f.sent - f.confirmed; own >= share || own > 0 && w.underWay >= smallestWindow+w.extra {
 		return 0
 	}
-	n := min(max(share/4, smallestPiece), LargestPiece, left)
+	n := min(max(share/4, smallestPiece), largestPiece, left)
 	f.sent += n
 	w.underWay += n
 	f.pieces = append(f.pieces, piece{f.sent, time.Now()})

@@ -25,11 +25,11 @@ func (h Hidden) IsValid() bool { return h == "" || h == Include || h == Skip }
 
 // LeavesOut tells whether a file is not meant to be attached. Its path begins below the attached folder.
 func (h Hidden) LeavesOut(path string) bool {
-	return slices.ContainsFunc(partsOf(path), isLitter) || h == Skip && IsHidden(path)
+	return slices.ContainsFunc(partsOf(path), isLitter) || h == Skip && isHidden(path)
 }
 
-// IsHidden tells whether a path, which begins below an attached folder, is hidden or leads through a hidden folder.
-func IsHidden(path string) bool {
+// isHidden tells whether a path, which begins below an attached folder, is hidden or leads through a hidden folder.
+func isHidden(path string) bool {
 	return slices.ContainsFunc(partsOf(path), func(name string) bool { return name != "." && strings.HasPrefix(name, ".") })
 }
 

@@ -116,7 +116,7 @@ func (w *walker) visit(f File, info fs.FileInfo, above []string) (err error) {
 
 // holdsBack tells whether a file or folder is hidden and must not be sent. It notes those for which the walk has to be refused.
 func (w *walker) holdsBack(f File, shown string) bool {
-	if w.hidden == Include || !IsHidden(f.below) {
+	if w.hidden == Include || !isHidden(f.below) {
 		return false
 	}
 	if w.hidden != Skip && hasFiles(f.Path) {

@@ -42,14 +42,14 @@ func (o *output) stream(stdout bool) *stream {
 
 func (o *output) printed() bool { return o.stdout.written+o.stderr.written > 0 || o.holdsBars() }
 
-func (o *output) holdsBars() bool { return o.stdout.bars.Holds() || o.stderr.bars.Holds() }
+func (o *output) holdsBars() bool { return o.stdout.bars.holds() || o.stderr.bars.holds() }
 
 func (o *output) write(stdout bool, p []byte) {
 	s := o.stream(stdout)
 	s.written += uint64(len(p))
 	s.midLine = p[len(p)-1] != '\n'
 	// Only the last keep bytes are needed. raw may grow to twice that before the older bytes are dropped, which saves copying.
-	keep := boardpb.LogTailBytes + o.margin + ColorBytes
+	keep := boardpb.LogTailBytes + o.margin + colorBytes
 	if p = lastOf(p, keep); len(p) == keep || len(s.raw)+len(p) > 2*keep {
 		s.raw = append(s.raw[:0], lastOf(s.raw, keep-len(p))...)
 	}
@@ -69,7 +69,7 @@ func (o *output) mask(list Secrets, more bool) {
 	if o.stdout.taken == o.stdout.written && o.stderr.taken == o.stderr.written {
 		return
 	}
-	o.margin = list.Longest()
+	o.margin = list.longest()
 	stdoutText := list.Scan(string(o.stdout.raw), more)
 	stderrText := list.Scan(string(o.stderr.raw), more)
 	var pieces []*boardpb.Output
@@ -84,7 +84,7 @@ func (o *output) mask(list Secrets, more bool) {
 		from := max(s.taken, oldestForLog)
 		to := min(t.until, start+uint64(text.Settled)) // stop before a possible start of a secret
 		if from < to {
-			piece := &boardpb.Output{Stdout: t.stdout, Offset: s.end + from - s.taken, Data: text.Masked(int(from-start), int(to-start))}
+			piece := &boardpb.Output{Stdout: t.stdout, Offset: s.end + from - s.taken, Data: text.masked(int(from-start), int(to-start))}
 			pieces = append(pieces, piece)
 			s.taken = to
 			s.end = attemptinfo.OutputEnd(piece)
@@ -94,7 +94,7 @@ func (o *output) mask(list Secrets, more bool) {
 	o.turns = slices.DeleteFunc(o.turns, func(t turn) bool { return t.until <= o.stream(t.stdout).taken })
 	// Keep enough raw bytes to find a secret that goes on in the next write. Color codes inside a secret make it longer.
 	for _, s := range []*stream{&o.stdout, &o.stderr} {
-		kept := lastOf(s.raw, 2*(o.margin+ColorBytes))
+		kept := lastOf(s.raw, 2*(o.margin+colorBytes))
 		needsRoomForColors := more && slices.Contains(kept, '\x1b')
 		if !needsRoomForColors {
 			kept = lastOf(kept, 2*o.margin)

@@ -28,8 +28,8 @@ func LastDrawn(text string) string {
 	return string(append(out, f.Flush()...))
 }
 
-// Holds tells whether any output waits for Flush.
-func (f *RedrawFilter) Holds() bool { return len(f.rows)+len(f.cut) > 0 }
+// holds tells whether any output waits for Flush.
+func (f *RedrawFilter) holds() bool { return len(f.rows)+len(f.cut) > 0 }
 
 // Flush returns the rows as they stand, and forgets them.
 func (f *RedrawFilter) Flush() []byte {

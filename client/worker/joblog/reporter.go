@@ -57,7 +57,7 @@ func NewReporter(link Link) *Reporter {
 
 // Open returns an empty log, which Waiting finds under its owner.
 func (r *Reporter) Open(owner any, key string, generation uint64) *Log {
-	return &Log{r: r, owner: owner, key: key, generation: generation, output: output{margin: r.link.Secrets().Longest()}}
+	return &Log{r: r, owner: owner, key: key, generation: generation, output: output{margin: r.link.Secrets().longest()}}
 }
 
 // Waiting lists the logs with news: those of one owner, or with nil all.

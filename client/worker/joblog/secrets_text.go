@@ -7,8 +7,8 @@ import (
 	"raftboard/internal/lazyregexp"
 )
 
-// ColorBytes bounds the color codes within a secret that is split across the parts of a stream.
-const ColorBytes = 2 << 10
+// colorBytes bounds the color codes within a secret that is split across the parts of a stream.
+const colorBytes = 2 << 10
 
 // constant: a color code, or the start of one at the end of a text.
 var colorCode = lazyregexp.New(`\x1b(?:[\[(][0-?]*(?:[@-~]|$)|$)`)
@@ -16,11 +16,11 @@ var colorCode = lazyregexp.New(`\x1b(?:[\[(][0-?]*(?:[@-~]|$)|$)`)
 // Mask replaces the secrets in a text.
 func (l Secrets) Mask(text string) string {
 	const more = false
-	return string(l.Scan(text, more).Masked(0, len(text)))
+	return string(l.Scan(text, more).masked(0, len(text)))
 }
 
-// Longest is how many bytes before a part of a stream Scan must see, to find the secrets that reach into the part.
-func (l Secrets) Longest() int {
+// longest is how many bytes before a part of a stream Scan must see, to find the secrets that reach into the part.
+func (l Secrets) longest() int {
 	if len(l) == 0 {
 		return 0
 	}
@@ -50,7 +50,7 @@ func (l Secrets) Scan(text string, more bool) MaskedText {
 		for _, s := range foundInPlain {
 			found = append(found, span{origin(s.start), origin(s.end-1) + 1})
 		}
-		t.Settled = min(t.Settled, max(origin(settledInPlain), len(text)-l.Longest()-ColorBytes))
+		t.Settled = min(t.Settled, max(origin(settledInPlain), len(text)-l.longest()-colorBytes))
 	}
 	slices.SortFunc(found, func(a, b span) int { return a.start - b.start })
 	for _, s := range found {
@@ -104,8 +104,8 @@ func withoutColors(text string) (string, func(int) int) {
 	}
 }
 
-// Masked returns a part of the text. A secret's mask is in the part where the secret begins.
-func (t MaskedText) Masked(from, to int) (part []byte) {
+// masked returns a part of the text. A secret's mask is in the part where the secret begins.
+func (t MaskedText) masked(from, to int) (part []byte) {
 	for _, s := range t.spans {
 		if s.start >= to {
 			break

@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// Patience is how long a node tries to reach the cluster of its join string.
-	Patience     = time.Minute
+	// patience is how long a node tries to reach the cluster of its join string.
+	patience     = time.Minute
 	admitWithin  = 20 * time.Second // a member may first have to remove a dead node that has this node's name
 	pauseBetween = 500 * time.Millisecond
 )
@@ -57,9 +57,9 @@ func AskToJoin(ctx context.Context, in invite.Invitation, describe func(via stri
 			return answer, err
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
-		case time.Since(began) >= Patience && errors.Is(err, invite.ErrUnreachable):
+		case time.Since(began) >= patience && errors.Is(err, invite.ErrUnreachable):
 			return nil, err
-		case time.Since(began) >= Patience:
+		case time.Since(began) >= patience:
 			return nil, notAdmittedError{err}
 		}
 		progress.Do(func() { logger.Info("waiting for the cluster of the join string", "why", err.Error()) })

@@ -37,8 +37,8 @@ func NewPaces(perSecond int) *Paces {
 	return &Paces{perSecond: perSecond, of: map[string]*pace{}}
 }
 
-// Take lets one call of a principal pass, or returns a refusal that says when to try again.
-func (p *Paces) Take(actor *boardpb.Actor) *boardpb.Result { return p.TakeFor(actor, nil) }
+// take lets one call of a principal pass, or returns a refusal that says when to try again.
+func (p *Paces) take(actor *boardpb.Actor) *boardpb.Result { return p.TakeFor(actor, nil) }
 
 // TakeFor is like Take, for a call that may bring a command. A work batch, which bundles several commands, is admitted as one
 // call. Its other commands are charged afterwards, and delay later calls by a second at most. Keepalives and heartbeats use the

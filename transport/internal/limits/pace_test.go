@@ -14,19 +14,19 @@ func TestAGreedyPrincipalIsToldWhenToComeAgainAndTheOthersPass(t *testing.T) {
 		p := NewPaces(10)
 		greedy, other := &boardpb.Actor{Principal: "w1"}, &boardpb.Actor{Principal: "w2"}
 		for i := range 10 {
-			if r := p.Take(greedy); r != nil {
+			if r := p.take(greedy); r != nil {
 				t.Fatalf("call %d: %v", i, r)
 			}
 		}
-		r := p.Take(greedy)
+		r := p.take(greedy)
 		if r.GetCode() != boardpb.Code_CODE_LIMIT_REQUESTS || r.Limit != 10 || r.RetryAfterMs != 100 {
 			t.Fatalf("the eleventh within a second: %v", r)
 		}
-		if r := p.Take(other); r != nil {
+		if r := p.take(other); r != nil {
 			t.Errorf("another one: %v", r)
 		}
 		time.Sleep(time.Duration(r.RetryAfterMs) * time.Millisecond)
-		if r := p.Take(greedy); r != nil {
+		if r := p.take(greedy); r != nil {
 			t.Errorf("at the time it was told: %v", r)
 		}
 	})
@@ -37,7 +37,7 @@ func TestManyNamesTakeBoundedMemoryAndNoMoreThanOneShareBeyondIt(t *testing.T) {
 		p := NewPaces(1)
 		passed := 0
 		for i := range maxPaces + 1000 {
-			if p.Take(&boardpb.Actor{Principal: fmt.Sprint("w", i)}) == nil {
+			if p.take(&boardpb.Actor{Principal: fmt.Sprint("w", i)}) == nil {
 				passed++
 			}
 		}
@@ -45,7 +45,7 @@ func TestManyNamesTakeBoundedMemoryAndNoMoreThanOneShareBeyondIt(t *testing.T) {
 			t.Errorf("%d are remembered, %d passed", len(p.of), passed)
 		}
 		time.Sleep(time.Second)
-		if p.Take(&boardpb.Actor{Principal: "new"}); len(p.of) != 1 {
+		if p.take(&boardpb.Actor{Principal: "new"}); len(p.of) != 1 {
 			t.Errorf("%d are remembered after a silent second", len(p.of))
 		}
 	})
@@ -59,7 +59,7 @@ func TestTheStepsOfABatchCountAsCallsForASecondAtMost(t *testing.T) {
 			if r := p.TakeFor(actor, batch); r != nil {
 				t.Fatalf("a batch with more steps than the limit: %v", r)
 			}
-			if r := p.Take(actor); r.GetRetryAfterMs() != wait {
+			if r := p.take(actor); r.GetRetryAfterMs() != wait {
 				t.Fatalf("the call behind it: %v, want a wait of %d ms", r, wait)
 			}
 			time.Sleep(time.Duration(wait) * time.Millisecond)

@@ -70,8 +70,8 @@ func (g *Globals) identityEnv() []string {
 		profile.Variable+"="+profile.None, g.pinEnv())
 }
 
-// HasStrayURL tells whether RAFTBOARD_URL cannot be meant for the profile in use, whose cluster has TLS.
-func (g *Globals) HasStrayURL() bool {
+// hasStrayURL tells whether RAFTBOARD_URL cannot be meant for the profile in use, whose cluster has TLS.
+func (g *Globals) hasStrayURL() bool {
 	return g.login.profile != nil && strings.Contains(strings.ToLower(Getenv("RAFTBOARD_URL")), "http://")
 }
 
@@ -88,7 +88,7 @@ func (g *Globals) profileURLs() string {
 func (rem *Remote) StartGuard(ctx context.Context) (guard *job.Guard, stop func(), err error) {
 	con := rem.console
 	stopSharing := rem.ShareNodes(ctx)
-	if con.g.HasStrayURL() {
+	if con.g.hasStrayURL() {
 		con.Warn("warning: RAFTBOARD_URL has no TLS, so it is not for the cluster of the profile %s, and the command does not get it", con.g.login.profile.Name)
 	}
 	if guard, err = job.StartGuard(rem.shared.Load().handOut(rem.g.identityEnv())); err != nil {

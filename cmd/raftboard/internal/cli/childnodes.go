@@ -62,7 +62,7 @@ func newSharedNodes(rem *Remote) *sharedNodes {
 	g := rem.g
 	s := &sharedNodes{rem: rem, cluster: rem.Conn.Cluster(), wake: make(chan struct{}, 1), dir: job.NewNodesDir(FromRoot(os.TempDir()))}
 	// Use RAFTBOARD_URL only if it is for this cluster. It is not, for example, if --endpoints overrides RAFTBOARD_ENDPOINTS.
-	if !g.HasStrayURL() && (Getenv("RAFTBOARD_ENDPOINTS") == "" || g.inheritsEndpoints()) {
+	if !g.hasStrayURL() && (Getenv("RAFTBOARD_ENDPOINTS") == "" || g.inheritsEndpoints()) {
 		s.userURL = Getenv("RAFTBOARD_URL")
 	}
 	s.endpoints = addresses{configured: g.Endpoints}

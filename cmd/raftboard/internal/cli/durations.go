@@ -79,7 +79,7 @@ func GivenMs(flags *pflag.FlagSet, name string) *int64 {
 // twice: to the process and to its group.
 const SameSignal = 200 * time.Millisecond
 
-const Day = 24 * time.Hour
+const day = 24 * time.Hour
 
 // LongDuration is a flag for a duration that is not negative and may start with days, as in 1d12h.
 type LongDuration time.Duration

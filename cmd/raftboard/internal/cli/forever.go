@@ -13,7 +13,7 @@ import (
 )
 
 // Forever is the value of --wait forever. It is short enough to be added to a time without overflow.
-const Forever = 100 * 365 * Day
+const Forever = 100 * 365 * day
 
 type orForever struct{ pflag.Value }
 

@@ -48,7 +48,7 @@ func (f *ItemFlags) Declare(c *cobra.Command, comp Completer, usage ItemUsage) {
 // Check validates the flags. It also drops empty and repeated keys, which lists made by scripts often have.
 func (f *ItemFlags) Check() error {
 	f.Needs, f.After = distinct(f.Needs), distinct(AsPatterns(distinct(f.After)))
-	if time.Duration(f.Delay) > 366*Day {
+	if time.Duration(f.Delay) > 366*day {
 		return exitcode.Usagef("--delay 366d", "--delay is longer than 366 days")
 	}
 	if why := state.CheckName(f.Assignee); f.Assignee != "" && why != "" {

@@ -293,7 +293,7 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 	case result == nil:
 		return nil, `has neither "result" nor "error"`
 	case len(result) > state.MaxValueBytes:
-		answer.Err, answer.Draft = ErrTooLarge, result
+		answer.Err, answer.Draft = errTooLarge, result
 	default:
 		if code, _, why := board.CheckJSON(result); code != boardpb.Code_CODE_UNSPECIFIED {
 			answer.Err = fmt.Errorf("the result is not JSON that a board accepts: %s", why)

@@ -70,7 +70,7 @@ func TestEachLineOfABatchDecidesOnlyItsOwnItem(t *testing.T) {
 		{`{"key":"a","result":1}{"key":"a","result":1}`, flawed + "is not one JSON object", "line 1"},
 		{`{"key":"a","result":"` + "\xff" + `"}`, flawed + "is not UTF-8", `\xff`},
 		{`{"key":"a","result":{"n":1,"n":2}}`, "fail: the result is not JSON that a board accepts", ""},
-		{`{"key":"a","result":"` + huge + `"}`, "fail: " + ErrTooLarge.Error(), ""},
+		{`{"key":"a","result":"` + huge + `"}`, "fail: " + errTooLarge.Error(), ""},
 		{`{"key":"a","result":"` + strings.Repeat(huge, 17) + `"}`, "fail: " + ErrTooLong.Error(), ""},
 		{strings.Repeat(huge, 17), missing + ", and line 1 of the output is longer than", "xxx…"},
 		{"started\nloading" + `{"key":"a","result":1}`, "fail: line 2 of the output has text before its JSON object; log to stderr", "loading"},

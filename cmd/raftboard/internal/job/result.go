@@ -16,7 +16,7 @@ import (
 
 // The reasons why an output makes no result.
 var (
-	ErrTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts", state.MaxValueBytes)
+	errTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts", state.MaxValueBytes)
 	ErrTooLong  = fmt.Errorf("the output has more than %d MiB", LongestOutput>>20)
 	ErrNotText  = errors.New("the output is not UTF-8, or contains a NUL" + hint.Local.Choose("", " (chcp 65001 makes a batch file print UTF-8)"))
 	ErrNotJSON  = errors.New("the output is not one JSON document")
@@ -45,7 +45,7 @@ func (f Form) Result(stdout []byte) ([]byte, error) {
 		return nil, err
 	}
 	if len(result) > state.MaxValueBytes {
-		return nil, ErrTooLarge
+		return nil, errTooLarge
 	}
 	changedInside := len(lines) < len(stdout) && bytes.Contains(bytes.TrimSpace(stdout), []byte("\r\n"))
 	if changedInside && f.ChangedLineEnds != nil {

@@ -35,8 +35,8 @@ func TestAnUnclearOutputNeedsAFlag(t *testing.T) {
 }
 
 func TestOutputThatMakesNoResult(t *testing.T) {
-	for stdout, want := range map[string]error{"\xff": ErrNotText, "a\x00": ErrNotText, strings.Repeat(`"`, state.MaxValueBytes/2): ErrTooLarge,
-		"[" + strings.Repeat("1,", state.MaxValueBytes/2) + "1]": ErrTooLarge} {
+	for stdout, want := range map[string]error{"\xff": ErrNotText, "a\x00": ErrNotText, strings.Repeat(`"`, state.MaxValueBytes/2): errTooLarge,
+		"[" + strings.Repeat("1,", state.MaxValueBytes/2) + "1]": errTooLarge} {
 		if _, err := (Form{}).Result([]byte(stdout)); !errors.Is(err, want) {
 			t.Errorf("%.10q gives %v, want %v", stdout, err, want)
 		}

@@ -68,7 +68,7 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 	}
 	defer d.erase()
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(AtOnce)
+	group.SetLimit(atOnce)
 	var downloads []func() error
 	for _, v := range versions {
 		for _, f := range renamedLast(v.Files) {

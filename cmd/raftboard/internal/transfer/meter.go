@@ -10,8 +10,8 @@ import (
 	"raftboard/cmd/raftboard/render"
 )
 
-// AtOnce is how many files a command transfers side by side.
-const AtOnce = 4
+// atOnce is how many files a command transfers side by side.
+const atOnce = 4
 
 // meter sums up transfers in one line of progress.
 type meter struct {

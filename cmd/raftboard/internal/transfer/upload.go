@@ -142,7 +142,7 @@ func (u *Uploader) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := concurrent.Start(func() error {
 		group, healthy := errgroup.WithContext(ctx)
-		group.SetLimit(AtOnce)
+		group.SetLimit(atOnce)
 		if u.tight {
 			group.SetLimit(1)
 		}

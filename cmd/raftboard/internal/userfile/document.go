@@ -53,7 +53,7 @@ func (r *Reader) Decode(name, formHint string, into any) error {
 	if json.Valid(data) && jsonscan.HasLoneSurrogate(data) {
 		return refuse(boardpb.Code_CODE_BAD_REQUEST, "write whole Unicode characters", "%s contains half of a surrogate pair", Label(name))
 	}
-	text := AsYAML(data)
+	text := asYAML(data)
 	count, err := countDocuments(text)
 	if err == nil {
 		if count == 0 {
@@ -107,10 +107,10 @@ func countDocuments(text []byte) (count int, err error) {
 	}
 }
 
-// AsYAML respells valid JSON so that the YAML parser reads exactly what a JSON parser would, on the same
+// asYAML respells valid JSON so that the YAML parser reads exactly what a JSON parser would, on the same
 // lines. The YAML parser knows no surrogate pairs, and it is stricter about tabs, control characters and
 // line breaks before a colon. Other input is returned as it is.
-func AsYAML(data []byte) []byte {
+func asYAML(data []byte) []byte {
 	if !json.Valid(data) {
 		return data
 	}
@@ -131,7 +131,7 @@ func AsYAML(data []byte) []byte {
 // WriteYAML writes a JSON document as block YAML, with quotes only where they are needed.
 func WriteYAML(w io.Writer, document []byte) error {
 	var root yaml.Node
-	if err := yaml.Unmarshal(AsYAML(document), &root); err != nil {
+	if err := yaml.Unmarshal(asYAML(document), &root); err != nil {
 		return err
 	}
 	var plain func(*yaml.Node)
