@@ -54,6 +54,18 @@ type Ending = keyof WorkSummary;
 /** How an attempt counts in the summary if its lease has ended for this cause. */
 const BY_CAUSE: Answer = { completed: "done", failed: "failed", time_limit: "failed", released: "givenBack", cancelled: "cancelled" };
 
+/** Why an attempt has no result. */
+type Setback = {
+  /** What the job, or the worker's code around it, has thrown. */
+  error: unknown;
+  /** The reason for the stop if the job was stopped, because its error is then only an effect. Otherwise it is `error`. */
+  cause: unknown;
+  /** The cause as one line without secrets, which the board keeps. */
+  reason: string;
+  /** The reason with the attempt and its item, for the worker's user. */
+  warning: string;
+};
+
 /** A slot runs one job at a time, and a worker has as many slots as its concurrency. */
 export type Slot = {
   number: number;
@@ -179,15 +191,7 @@ export class Attempt {
         Promise.resolve(currentAttempt.run(this, fn, this.#job())).then(resolve, reject);
       }).finally(() => (this.#pending.jobEnded = true));
       this.#steps.mustRead = true; // A step that begins after the job has returned must ask the board, because the lease may be over.
-      if (lease.loss) throw lease.loss; // What a stopped job returns is no result.
-      if (this.#interruption instanceof Permanent) throw this.#interruption; // The job has caught the error for a mistake.
-      this.waits.checkReturn();
-      const unawaited = this.#pending.leftBehind();
-      if (unawaited) this.#steps.complain(unawaited);
-      const lostGetters = describeLostGetters(result, "result");
-      if (lostGetters) this.#steps.complain(lostGetters);
-      const encoded = this.#encodeResult(result);
-      this.waits.checkAnswersRead();
+      const encoded = this.#acceptResult(result);
       await this.#refuseLateCalls();
       await this.#deliver(encoded, nextClaim);
       if (lease.grant.previous?.length) await this.#removeKept();
@@ -197,11 +201,27 @@ export class Attempt {
       const endingByWait = this.waits.ending;
       this.#steps.close();
       await this.waits.close();
-      if (!(this.waits.ending instanceof Suspended)) return await this.#settle(endingByWait ?? this.#steps.explain(error));
-      if (!endingByWait && !lease.loss)
-        this.#steps.warnOnce(`the item waits, although its job has meanwhile ended with ${this.journal.line(String(error))}`);
+      const isSuspended = this.waits.ending instanceof Suspended;
+      if (!isSuspended) return await this.#settle(endingByWait ?? this.#steps.explain(error));
+      // The item is no longer this attempt's to fail, so an error of the job itself would otherwise go unseen.
+      const isOwnError = !endingByWait && !lease.loss;
+      if (isOwnError) this.#steps.warnOnce(`the item waits, although its job has meanwhile ended with ${this.journal.line(String(error))}`);
       return "waiting";
     }
+  }
+
+  /** Encodes what the job has returned, or throws if that must not become the item's result. */
+  #acceptResult(result: unknown): Encoded {
+    if (this.lease.loss) throw this.lease.loss; // What a stopped job returns is no result.
+    if (this.#interruption instanceof Permanent) throw this.#interruption; // The job has caught the error for a mistake.
+    this.waits.checkReturn();
+    const unawaited = this.#pending.leftBehind();
+    if (unawaited) this.#steps.complain(unawaited);
+    const lostGetters = describeLostGetters(result, "result");
+    if (lostGetters) this.#steps.complain(lostGetters);
+    const encoded = this.#encodeResult(result);
+    this.waits.checkAnswersRead(); // This comes last, because encoding a result that holds the answers reads them.
+    return encoded;
   }
 
   /**
@@ -240,7 +260,9 @@ export class Attempt {
       });
       if (claim?.lease) this.next = { grant: claim, askedAt };
     } catch (error) {
-      if (!(error instanceof Permanent || error instanceof StopWork || isTransient(error))) throw error;
+      // A higher limit, more room or the end of an outage lets the board take the same output, so the job need not run again.
+      const mayBeStoredLater = error instanceof Permanent || error instanceof StopWork || isTransient(error);
+      if (!mayBeStoredLater) throw error;
       const kept = new KeptOutput(this.lease.session, this.lease.grant);
       await kept.keep(result, this.#outputDir).catch((cause) => {
         if (cause instanceof StopWork) throw cause;
@@ -387,42 +409,94 @@ export class Attempt {
     return guidedJob(whole, (message) => this.#steps.complain(message), onHandle);
   }
 
-  /** Ends an attempt that has no result. */
+  /**
+   * Ends an attempt that has no result. The item goes back without using an attempt if the job has asked for a delay, or was stopped
+   * through no fault of the item. Otherwise the attempt fails. If the lease is lost, the board has decided already.
+   */
   async #settle(error: unknown): Promise<Ending> {
-    const { lease, journal } = this;
-    const { key, attempt } = lease.grant;
-    const cause = lease.loss ?? lease.job.signal.reason ?? error;
-    const reason = journal.line(cause instanceof Error || typeof cause === "string" ? String(cause) : inspect(cause));
-    if (error !== lease.loss) journal.log(error instanceof RetryAfter ? reason : inspect(error));
-    const line = `attempt ${attempt} at ${key}: ${reason}`;
-    const isExcused = error instanceof RetryAfter || error instanceof StopWork;
-    const isStopped = lease.loss || lease.job.signal.aborted || lease.gaveUp;
-    // The warning for a plain failure waits for the board's answer, which says when the item is tried again.
-    const warnsWithAnswer = !(isExcused || isStopped || this.#steps.running);
-    const wasCompleted = error === lease.loss && lease.cause === "completed";
-    if (error instanceof NeedsOtherDisk) lease.session.warnSeldom("disk", `${key} uses no attempt: ${reason}`);
-    else if (!warnsWithAnswer && !wasCompleted) lease.session.warn(line + this.#outlookIfOverdue());
+    const { lease } = this;
+    const setback = this.#describeSetback(error);
+    this.#logSetback(setback);
+    // The board's answer to a failure says when the item is tried again. If that answer is due at once, the warning waits to include it.
+    const isWarningDeferred = this.#failsAtOnce(error);
+    if (!isWarningDeferred) this.#warnOfSetback(setback);
+
     await this.#awaitSteps();
     if (error instanceof StopWork) throw error; // The slot gives the item back once no other slot can claim it.
+
     try {
-      if (lease.loss) throw lease.loss;
+      if (lease.loss) throw lease.loss; // The board would refuse any request for this lease, so none is sent.
       if (error instanceof RetryAfter) {
-        const plain = { retry_after_ms: error.delayMs, disk_limit: error instanceof NeedsOtherDisk ? error.limit : undefined };
-        const delay = error instanceof PauseWorker ? { pause_worker_ms: error.delayMs } : plain;
-        await this.#end("release", { ...delay, reason }, delay);
-      } else if (lease.job.signal.aborted || lease.gaveUp) {
-        await this.#end("release", { refund: true }); // The trouble was the cluster's, not the item's.
-      } else {
-        lease.session.warn(`${line}; ${await this.#fail(error, reason)}`);
-        return "failed";
+        await this.#releaseWithDelay(error, setback.reason);
+        return "givenBack";
       }
-      return "givenBack";
+      if (this.#isCutShort()) {
+        await this.#end("release", { refund: true });
+        return "givenBack";
+      }
+      const whatFollows = await this.#fail(error, setback.reason);
+      lease.session.warn(`${setback.warning}; ${whatFollows}`);
+      return "failed";
     } catch (refusal) {
-      if (warnsWithAnswer) lease.session.warn(line);
-      if (!lease.loss && !isTransient(refusal)) throw refusal;
-      if (refusal !== cause) lease.session.warn(`the board has not heard how that attempt at ${key} ended: ${refusal}`);
-      return BY_CAUSE[lease.cause] ?? "lost";
+      if (isWarningDeferred) lease.session.warn(setback.warning);
+      return this.#endingAfterRefusal(refusal, setback);
     }
+  }
+
+  #describeSetback(error: unknown): Setback {
+    const { loss, job, grant } = this.lease;
+    const cause = loss ?? job.signal.reason ?? error;
+    const hasOwnText = cause instanceof Error || typeof cause === "string"; // A job can throw any value.
+    const reason = this.journal.line(hasOwnText ? String(cause) : inspect(cause));
+    return { error, cause, reason, warning: `attempt ${grant.attempt} at ${grant.key}: ${reason}` };
+  }
+
+  /** Adds the error to the attempt's log, with its stack if it may be a bug of the job. */
+  #logSetback({ error, reason }: Setback): void {
+    if (error === this.lease.loss) return; // The board knows why it has ended the lease.
+    this.journal.log(error instanceof RetryAfter ? reason : inspect(error));
+  }
+
+  /** Whether an outage, a full board or a stop of the worker has ended the job. Then the item is not to blame for the job's error. */
+  #isCutShort(): boolean {
+    return this.lease.job.signal.aborted || this.lease.gaveUp;
+  }
+
+  /** Whether the error fails the attempt, and no running step delays that. */
+  #failsAtOnce(error: unknown): boolean {
+    const givesItemBack = error instanceof RetryAfter || error instanceof StopWork;
+    const wasStopped = this.lease.loss || this.#isCutShort();
+    return !givesItemBack && !wasStopped && !this.#steps.running;
+  }
+
+  #warnOfSetback({ error, reason, warning }: Setback): void {
+    const { session, grant, loss, cause } = this.lease;
+    if (error instanceof NeedsOtherDisk) {
+      session.warnSeldom("disk", `${grant.key} uses no attempt: ${reason}`); // Every item with such files would repeat this.
+      return;
+    }
+    // A job can complete its own item, as through a model's tool. That ends the lease, but nothing has gone wrong.
+    const wasCompleted = error === loss && cause === "completed";
+    if (!wasCompleted) session.warn(warning + this.#outlookIfOverdue());
+  }
+
+  /** Gives the item back without using an attempt. The delay holds up the worker after PauseWorker, and otherwise the item. */
+  #releaseWithDelay(request: RetryAfter, reason: string): Promise<Answer> {
+    const diskLimit = request instanceof NeedsOtherDisk ? request.limit : undefined;
+    const delay =
+      request instanceof PauseWorker ? { pause_worker_ms: request.delayMs } : { retry_after_ms: request.delayMs, disk_limit: diskLimit };
+    return this.#end("release", { ...delay, reason }, delay);
+  }
+
+  /** Says how an attempt counts if the board has not taken its failure or release. */
+  #endingAfterRefusal(refusal: unknown, { cause }: Setback): Ending {
+    const { lease } = this;
+    // A lost lease or an outage costs only this attempt. Any other refusal goes to the worker, because the next item may meet it too.
+    const canGoOn = lease.loss || isTransient(refusal);
+    if (!canGoOn) throw refusal;
+    const isNews = refusal !== cause; // The warning about the setback has named its cause.
+    if (isNews) lease.session.warn(`the board has not heard how that attempt at ${lease.grant.key} ended: ${refusal}`);
+    return BY_CAUSE[lease.cause] ?? "lost";
   }
 
   /** Says when an attempt that exceeded its time limit is repeated. The board ends such an attempt itself, so only a bound is known. */
@@ -443,17 +517,19 @@ export class Attempt {
     const { session, grant } = this.lease;
     const { retryForMs, retryAfterMs = pauseAfter(grant.attempt), maxAttempts } = this.options;
     const park = isPermanent(error);
-    const how = park ? { park } : { retry_after_ms: retryForMs ? undefined : retryAfterMs };
+    const boardChoosesPause = Boolean(retryForMs);
+    const parkOrPause = park ? { park } : { retry_after_ms: boardChoosesPause ? undefined : retryAfterMs };
     const body = {
-      ...how,
+      ...parkOrPause,
       kind: this.#kindOf(error),
       keeps_output: this.lease.keepsOutput || undefined,
       failed_wait: failedWaitOf(error),
       reason,
     };
     const answer = await this.#end("fail", body, { ...body, reason: "a hook rejected the reason; see the worker's log" });
-    const isLast = !retryForMs && maxAttempts && grant.attempt >= maxAttempts;
-    return park || isLast ? "it is parked" : outlook(session, answer, Boolean(retryForMs));
+    // With retryForMs, an item goes on beyond maxAttempts until its pauses add up, so only the answer tells whether it is parked.
+    const wasLastAttempt = !boardChoosesPause && maxAttempts && grant.attempt >= maxAttempts;
+    return park || wasLastAttempt ? "it is parked" : outlook(session, answer, boardChoosesPause);
   }
 
   /** A job can fail while some of its steps still run, as under Promise.all. They are paid for, and only this lease can store them. */
@@ -468,9 +544,9 @@ export class Attempt {
 
   /**
    * Completes, fails or releases the item. The last report goes in the same request, so it costs no commit of its own.
-   * `plain` is sent instead if a hook refuses the reason in `body`.
+   * `withoutReason` is sent instead if a hook refuses the reason in `body`.
    */
-  async #end(route: string, body: Answer, plain?: Answer): Promise<Answer> {
+  async #end(route: string, body: Answer, withoutReason?: Answer): Promise<Answer> {
     const report = this.journal.lastReport();
     try {
       const answer = await this.lease.send("POST", route, { body: { ...body, report: report?.json }, headers: CLAIM_HEADERS });
@@ -479,9 +555,9 @@ export class Attempt {
       return answer;
     } catch (error) {
       const isFromHook = hasCode(error, "forbidden") && error.details.field === "hook";
-      if (!plain || !isFromHook) throw error;
+      if (!withoutReason || !isFromHook) throw error;
       this.lease.session.warnSeldom("plain", `${this.lease.grant.key} goes back without its reason: ${error}`);
-      return this.#end(route, plain);
+      return this.#end(route, withoutReason);
     }
   }
 
