@@ -44,7 +44,18 @@ type PostToOptions = api.ItemOptions & api.WriteOptions & api.ChildOption & api.
 type PostAllOptions = Abortable & api.ChildOption & { lease?: string; waitMs?: number };
 type PostOptions = PostToOptions & { acceptIdentical?: boolean };
 
-/** Reads the settings and the login. It sends nothing yet, so a worker can start during an outage. */
+/**
+ * Reads the settings and the login. It sends nothing yet, so a worker can start during an outage.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "raftboard";
+ *
+ * const board = await connect({ timeoutMs: 60_000 }); // It finds the nodes through RAFTBOARD_URL or the saved login.
+ * await board.set("draft", "hello");
+ * console.log((await board.get("draft"))?.value); // => hello
+ * ```
+ */
 export function connect(options: api.ConnectOptions = {}): Promise<Board> {
   const connecting = new Promise<Board>((resolve) => resolve(new Board(options)));
   return refusing(
@@ -61,6 +72,15 @@ function checkText(argument: unknown, example: string): void {
 /**
  * A client of one board. A call that does not succeed throws a RaftboardError, also after a conflict.
  * A wrong argument may throw a TypeError or a RangeError instead.
+ *
+ * @example
+ * ```ts
+ * await board.append("facts/sea", "calm");
+ * await board.append("facts/sea", "rough");
+ * for (const { key, version, value } of await board.list("facts/*")) console.log(key, version, value);
+ * // => facts/sea 1 calm
+ * // => facts/sea 2 rough
+ * ```
  */
 export class Board {
   readonly #session: Session;
@@ -88,7 +108,16 @@ export class Board {
     this.#namedAgent = options.agent;
   }
 
-  /** Calls any route, with failover and an idempotency key. The path is relative to the board unless it starts with a slash. */
+  /**
+   * Calls any route, with failover and an idempotency key. The path is relative to the board unless it starts with a slash.
+   *
+   * @example
+   * ```ts
+   * await board.post("claims/a", 1);
+   * const { counts } = await board.request("GET", "queue", { query: { pattern: "claims/*" } });
+   * console.log(counts.ready); // => 1
+   * ```
+   */
   async request<T = api.Answer>(method: string, path: string, options: api.RequestOptions = {}): Promise<T> {
     refuseUnknownOptions("request", options);
     if (path.includes("?")) throw new TypeError("give the parameters as { query: { name: value } }, not in the path");
@@ -148,7 +177,19 @@ export class Board {
     return text;
   }
 
-  /** Follows changes in order, from now on. It outlasts failovers and outages without a gap or a repeat, or throws "compacted". */
+  /**
+   * Follows changes in order, from now on. It outlasts failovers and outages without a gap or a repeat, or throws "compacted".
+   *
+   * @example
+   * ```ts
+   * const changes = await board.watch("facts/*");
+   * await board.append("facts/sea", "calm");
+   * for await (const { kind, key, value } of changes) {
+   *   console.log(kind, key, value); // => append facts/sea calm
+   *   break;
+   * }
+   * ```
+   */
   watch<T = unknown>(patterns: string | readonly string[] = "**", options: api.WatchOptions = {}): api.Watch<T> {
     // biome-ignore lint/complexity/noArguments: the types must not offer a third parameter.
     if ([...arguments].some((argument) => typeof argument === "function")) throw new TypeError(loopAdvice(patterns));
@@ -167,7 +208,17 @@ export class Board {
     }
   }
 
-  /** Creates a key, or replaces the version `ifVersion`. */
+  /**
+   * Creates a key, or replaces the version `ifVersion`.
+   *
+   * @example
+   * ```ts
+   * const { version } = await board.set("draft", { title: "Tides" });
+   * await board.set("draft", { title: "The tides" }, { ifVersion: version });
+   * const entry = await board.get<{ title: string }>("draft");
+   * console.log(entry?.version, entry?.value.title); // => 2 The tides
+   * ```
+   */
   async set(key: string, value: unknown, options: api.WriteOptions & { ifVersion?: number | "*" } = {}): Promise<api.Written> {
     refuseUnknownOptions("set", options);
     return this.#write("PUT", `keys/${key}`, value, options, { if_version: options.ifVersion ?? 0 });
@@ -219,6 +270,12 @@ export class Board {
   /**
    * Replaces a value by `change(value)`, and keeps its files. A missing key is refused, unless `default` gives its first value.
    * The callers of one process take turns on a key. It retries three conflicts with other writers, and reports and throws the fourth.
+   *
+   * @example
+   * ```ts
+   * const { value } = await board.mutate("draft", (old) => ({ edits: old.edits + 1 }), { default: { edits: 0 } });
+   * console.log(value); // => { edits: 1 }
+   * ```
    */
   async mutate<T>(key: string, change: Change<T>, options: MutateOptions<T> = {}): Promise<api.Written & { value: T }> {
     if (typeof change !== "function") throw new TypeError("call mutate(key, (old) => next, { default: first })");
@@ -257,6 +314,13 @@ export class Board {
   /**
    * Waits for a lock on all the paths, runs `fn`, and unlocks. It excludes every other caller, in this process too.
    * If the lock is lost, `signal` aborts, and the call throws the code "no_lease" when `fn` has ended.
+   *
+   * @example
+   * ```ts
+   * import { writeFile } from "node:fs/promises";
+   *
+   * await board.lock("notes.txt", (signal) => writeFile("notes.txt", "one writer at a time", { signal }));
+   * ```
    */
   async lock<T>(
     paths: string | readonly string[],
@@ -271,7 +335,16 @@ export class Board {
     return new Lock(this.#session, list, { ...options, signal }).run(fn);
   }
 
-  /** Ranks entries, inputs, results, messages and shared files by plain words. */
+  /**
+   * Ranks entries, inputs, results, messages and shared files by plain words.
+   *
+   * @example
+   * ```ts
+   * await board.append("facts/sea", "The moon causes the tides.");
+   * const { hits } = await board.search("tide", { pattern: "facts/*" });
+   * console.log(hits[0]?.ref); // => facts/sea@1
+   * ```
+   */
   async search(text: string, options: Abortable & { pattern?: string; limit?: number; offset?: number } = {}): Promise<api.Hits> {
     refuseUnknownOptions("search", options);
     const { signal, ...query } = options;
@@ -279,7 +352,18 @@ export class Board {
     return guidedHits(await this.#send("GET", "find", call));
   }
 
-  /** Posts one item. Its key must be new, unless the item is the same and you give `acceptIdentical`. */
+  /**
+   * Posts one item. Its key must be new, unless the item is the same and you give `acceptIdentical`.
+   *
+   * @example
+   * ```ts
+   * await board.post("claims/report", "sum up", { priority: 0 });
+   * await board.post("claims/mail", "send the report", { needs: ["claims/report"] });
+   * await board.work("claims/*", (job) => console.log(job.key), { untilEmpty: true });
+   * // => claims/report
+   * // => claims/mail
+   * ```
+   */
   async post(key: string, value: unknown, options: PostOptions = {}): Promise<api.Posted> {
     if (typeof key !== "string") {
       throw failure("bad_request", "the key is not a string", 'write `await board.postTo("emails", value)`, or post(key, value)', {
@@ -340,7 +424,18 @@ export class Board {
     }
   }
 
-  /** Does `postTo` and then `result`. */
+  /**
+   * Does `postTo` and then `result`.
+   *
+   * @example
+   * ```ts
+   * const stop = new AbortController();
+   * const worker = board.work<number>("claims/squares/*", (job) => job.input ** 2, { signal: stop.signal });
+   * console.log(await board.postAndWait("claims/squares", 4)); // => 16
+   * stop.abort();
+   * await worker;
+   * ```
+   */
   async postAndWait<Result = unknown>(queue: string, value: unknown, options: PostToOptions & api.ResultOptions = {}): Promise<Result> {
     refuseUnknownOptions("postAndWait", options);
     const { timeoutMs, ...rest } = options;
@@ -363,7 +458,18 @@ export class Board {
     return awaitResult(this.#session, posted, deadline, { signal, headers: this.#origin() });
   }
 
-  /** Stores files and directories, for the option `attachments` of a post. It refuses a directory with hidden files by default. */
+  /**
+   * Stores files and directories, for the option `attachments` of a post. It refuses a directory with hidden files by default.
+   *
+   * @example
+   * ```ts
+   * import { copyFile, writeFile } from "node:fs/promises";
+   *
+   * await writeFile("paper.txt", "the sea is calm tonight");
+   * await board.post("claims/paper", "copy it", { attachments: await board.upload("paper.txt") });
+   * await board.work("claims/*", (job) => copyFile(`${job.inputDir}/paper.txt`, `${job.outputDir}/copy.txt`), { untilEmpty: true });
+   * ```
+   */
   async upload(paths: string | readonly string[], options: Abortable & api.HiddenOption = {}): Promise<api.Attachment[]> {
     refuseUnknownOptions("upload", options);
     checkHidden(options);
@@ -419,7 +525,18 @@ export class Board {
     return guidedResults(pattern, rows);
   }
 
-  /** Claims items, and completes each with what `fn` returns, or fails it with what `fn` throws. The worker outlives outages. */
+  /**
+   * Claims items, and completes each with what `fn` returns, or fails it with what `fn` throws. The worker outlives outages.
+   *
+   * @example
+   * ```ts
+   * await board.postAll([{ key: "claims/a", value: "calm" }, { key: "claims/b", value: "rough" }]);
+   * await board.work<string>("claims/*", (job) => job.input.toUpperCase(), { concurrency: 4, untilEmpty: true });
+   * for await (const { key, result } of board.results("claims/*")) console.log(key, result);
+   * // => claims/a CALM
+   * // => claims/b ROUGH
+   * ```
+   */
   work<Input = unknown>(pattern: string, fn: (job: api.Job<Input>) => unknown, options: api.WorkOptions = {}): Promise<api.WorkSummary> {
     refuseUnknownOptions("work", options);
     return new Worker(this.#session, pattern, fn, options).run();
@@ -450,7 +567,15 @@ export class Board {
     if (message) this.#session.warn(message);
   }
 
-  /** Adds a schedule, or a trigger that follows events. Adding the same again changes nothing, so a worker can do so at its start. */
+  /**
+   * Adds a schedule, or a trigger that follows events. Adding the same again changes nothing, so a worker can do so at its start.
+   *
+   * @example
+   * ```ts
+   * const { items } = await board.addTrigger("nightly", { cron: "0 22 * * *", tz: "Europe/Oslo", post: "claims/nightly/" });
+   * console.log("a worker takes", items); // => a worker takes claims/nightly/*
+   * ```
+   */
   async addTrigger(name: string, options: api.TriggerOptions): Promise<api.TriggerChange> {
     if (typeof name !== "string" || typeof options !== "object") throw new TypeError(`write the call like \`${SCHEDULE_EXAMPLE}\``);
     refuseUnknownOptions("addTrigger", options);
@@ -503,7 +628,17 @@ export class Board {
     return (await this.#session.send("GET", "prompt")).text;
   }
 
-  /** Returns the tools for a model by name. `schema` wraps each JSON Schema, as `jsonSchema` of the Vercel AI SDK does. */
+  /**
+   * Returns the tools for a model by name. `schema` wraps each JSON Schema, as `jsonSchema` of the Vercel AI SDK does.
+   *
+   * @example
+   * ```ts
+   * const tools = await board.tools();
+   * // A model's library makes such calls, and gives the model the text that they return.
+   * await tools.bb_append?.execute({ key: "facts/tides", content: "the moon", summary: "the cause of tides" });
+   * console.log((await board.get("facts/tides"))?.value); // => the moon
+   * ```
+   */
   async tools<Schema = api.Answer>(
     options: { schema?: (json: api.Answer) => Schema; toolsets?: readonly string[] } = {},
   ): Promise<Record<string, api.Tool<Schema>>> {

@@ -1,7 +1,22 @@
 // The errors that calls throw, those that jobs throw to steer their items, and the tests that tell them apart.
 import type { Answer, WaitResults, WaitRow } from "./types.js";
 
-/** A call did not succeed. Test `code`, which also holds outcomes such as "conflict". `details` is the whole answer. */
+/**
+ * A call did not succeed. Test `code`, which also holds outcomes such as "conflict". `details` is the whole answer.
+ *
+ * @example
+ * ```ts
+ * import { RaftboardError } from "raftboard";
+ *
+ * await board.set("draft", "first");
+ * try {
+ *   await board.set("draft", "second");
+ * } catch (error) {
+ *   if (!(error instanceof RaftboardError)) throw error;
+ *   console.log(error.code, error.details.version); // => conflict 1
+ * }
+ * ```
+ */
 export class RaftboardError extends Error {
   override name = "RaftboardError";
   readonly code: string;

@@ -219,7 +219,22 @@ export interface Tool<Schema> {
   execute(input: unknown, options?: { abortSignal?: AbortSignal }): Promise<string>;
 }
 
-/** One attempt at an item. */
+/**
+ * One attempt at an item.
+ *
+ * @example
+ * ```ts
+ * import type { Job } from "raftboard";
+ *
+ * function countWords(job: Job<{ text: string }>): number {
+ *   job.log("attempt", job.attempt, "at", job.key);
+ *   return job.input.text.split(" ").length;
+ * }
+ * await board.post("claims/poem", { text: "the sea is calm" });
+ * await board.work("claims/*", countWords, { untilEmpty: true });
+ * console.log(await board.result("claims/poem")); // => 4
+ * ```
+ */
 export interface Job<Input = unknown> {
   readonly key: string;
   readonly input: Input;
@@ -241,13 +256,37 @@ export interface Job<Input = unknown> {
   readonly grant: Answer;
   /** Reads the result of one of `needs`. */
   resultOf<T = unknown>(key: string): Promise<T>;
-  /** Runs `fn` and stores its result, unless an attempt at this item has already stored one under that name. */
+  /**
+   * Runs `fn` and stores its result, unless an attempt at this item has already stored one under that name.
+   *
+   * @example
+   * ```ts
+   * await board.post("claims/poem", "the sea is calm");
+   * await board.work("claims/*", async (job) => {
+   *   const draft = await job.step("draft", () => `written in attempt ${job.attempt}`);
+   *   if (job.attempt === 1) throw new Error("the mail server is down");
+   *   return draft;
+   * }, { untilEmpty: true, retryAfterMs: 0 });
+   * console.log(await board.result("claims/poem")); // => written in attempt 1
+   * ```
+   */
   step<T>(name: string, fn: () => T | PromiseLike<T>): Promise<Stored<T>>;
   /** Passes `args` to `fn`. Only the name finds a stored result, so give each call its own. */
   step<T, Args extends unknown[]>(name: string, fn: (...args: Args) => T | PromiseLike<T>, ...args: Args): Promise<Stored<T>>;
   /**
    * Returns the results of the items, once all have ended. Until then it throws Suspended, which frees the slot and uses no attempt, and
    * the job later runs again from the top. It throws WaitFailed if a result is lacking. Give each wait its own name.
+   *
+   * @example
+   * ```ts
+   * await board.post("claims/sum", [1, 2, 3]);
+   * await board.work<number | number[]>("claims/**", async (job) => {
+   *   if (!Array.isArray(job.input)) return job.input ** 2;
+   *   const children = job.input.map((n) => board.postTo("claims/squares", n, { child: true }));
+   *   return Object.values(await job.waitFor<number>("squares", children));
+   * }, { untilEmpty: true });
+   * console.log(await board.result("claims/sum")); // => [ 1, 4, 9 ]
+   * ```
    */
   waitFor<T = unknown>(name: string, keys: WaitKeys, options?: WaitOptions): Promise<WaitResults<T>>;
   /** Like `waitFor`, but waits until `ms` milliseconds have passed since an attempt first made this call. */
