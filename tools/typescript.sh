@@ -2,7 +2,8 @@
 # Checks and packs client/typescript.
 #   tools/typescript.sh lint              Biome, and strict TypeScript on the package, its tests and the examples of its page
 #   tools/typescript.sh fix               format the sources
-#   tools/typescript.sh test [PATTERN]    test the packed package against real nodes
+#   tools/typescript.sh test [FILE...]    test the packed package against real nodes; name a file as worker or worker.test.ts,
+#                                         and choose among its tests with --test-name-pattern=PATTERN
 #   tools/typescript.sh pack DIR          leave the tarball of npm pack in DIR
 #   tools/typescript.sh bench             compare the worker's speed with Python's
 # It runs $RAFTBOARD_BIN, or builds the program if that is not set.
@@ -28,7 +29,7 @@ compile_tests() {
   awk '/^```ts$/ { file = "test/page" ++n ".ts"; getline
          if (!/"raftboard"/) print "import { connect } from \"raftboard\";\nconst board = await connect();" >file }
        /^```$/ { file = "" } file { print >file }' "$root/docs/typescript.md"
-  tsc -p test
+  tsc -p test "$@"
 }
 
 # The tests run in a project of their own, which has installed the tarball.
@@ -39,7 +40,7 @@ prepare() {
   unset "${!RAFTBOARD_@}"
   export TEST_BINARY=$binary TEST_ROOT=$root RAFTBOARD_CONFIG_DIR=$work/config
   pack "$work"
-  compile_tests
+  compile_tests --noCheck --noResolve # lint checks their types, and reading those of the model libraries takes most of the time
   cd built
   echo '{"type":"module"}' >package.json
   npm install --offline --no-audit --no-fund --loglevel error ../raftboard-*.tgz
@@ -56,9 +57,22 @@ fix)
   cp -r src test "$root/client/typescript"
   ;;
 test)
+  files=() options=()
+  for argument in "${@:2}"; do
+    if [[ $argument == -* ]]; then
+      options+=("$argument")
+      continue
+    fi
+    name=$(basename "$argument" .test.ts)
+    # Node would skip a missing file without a word if another one exists.
+    [ -f "test/$name.test.ts" ] || { echo "client/typescript/test has no $name.test.ts" >&2; exit 2; }
+    files+=("./$name.test.js")
+  done
   prepare
+  ((${#files[@]})) || files=( ./*.test.js )
   mkdir "$work/tmp" # workers keep refused results there
-  TMPDIR=$work/tmp timeout 600 node --test --test-concurrency=2 --test-reporter=spec --test-name-pattern="${2:-.}" ./*.test.js
+  # A file spends about half of its time waiting for leases and timers, so four of them keep two cores busy.
+  TMPDIR=$work/tmp timeout 600 node --test --test-concurrency=4 --test-reporter=spec "${options[@]}" "${files[@]}"
   ;;
 pack)
   target=$(cd "$caller" && mkdir -p "${2:?give the directory for the tarball}" && realpath "$2")
@@ -69,7 +83,7 @@ bench)
   TEST_PYTHON=$(python_tools && command -v python) node bench.js
   ;;
 *)
-  echo "usage: tools/typescript.sh lint | fix | test [PATTERN] | pack DIR | bench" >&2
+  echo "usage: tools/typescript.sh lint | fix | test [FILE...] | pack DIR | bench" >&2
   exit 2
   ;;
 esac
