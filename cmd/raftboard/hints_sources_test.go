@@ -113,7 +113,7 @@ func textsOf(path string) (texts []string, err error) {
 
 // productSources lists the files whose texts a user may see.
 func productSources(t *testing.T) (paths []string) {
-	for _, dir := range []string{"cmd/raftboard", "client", "fsm", "internal", "node", "transport"} {
+	for _, dir := range []string{"cmd/raftboard", "client", "fsm", "gateway", "internal", "node", "transport"} {
 		err := filepath.WalkDir(filepath.Join("../..", dir), func(path string, _ fs.DirEntry, err error) error {
 			name := filepath.Base(path)
 			if slices.Contains([]string{"node_modules", ".venv", "dist", "test", "tests", "testdata"}, name) {

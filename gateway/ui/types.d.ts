@@ -1,5 +1,5 @@
 // The types that the dashboard's scripts name in their JSDoc comments. Those of the server's answers are generated from /openapi.json.
-import type * as http from "../../../client/typescript/src/openapi.js";
+import type * as http from "../../client/typescript/src/openapi.js";
 
 declare global {
   /** The answer of a route, by its operationId. `Names` picks some members, so that a short literal can stand in for it. */

@@ -19,7 +19,7 @@ func asked(t *testing.T, pattern string) map[string][]string {
 	t.Helper()
 	root, found := "../../..", map[string][]string{}
 	question := regexp.MustCompile(pattern)
-	for _, room := range []string{"fsm", "node", "transport", "client", "cmd", "internal"} {
+	for _, room := range []string{"fsm", "node", "transport", "client", "cmd", "gateway", "internal"} {
 		err := filepath.WalkDir(filepath.Join(root, room), func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
