@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
@@ -11,6 +12,27 @@ import (
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
+
+// Each tool has what a model's API asks for: a name, a description and a JSON Schema of its input.
+func ExampleBoard_Tools() {
+	board, cleanUp := newBoard()
+	defer cleanUp()
+
+	tools, err := board.Tools(context.Background())
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, tool := range tools {
+		if tool.Name == "bb_append" {
+			var schema struct{ Required []string }
+			if err := json.Unmarshal(tool.InputSchema, &schema); err != nil {
+				log.Fatal(err)
+			}
+			fmt.Println(tool.Name, "needs", schema.Required)
+		}
+	}
+	// Output: bb_append needs [key content summary]
+}
 
 // A host offers the tools to its model, runs the model's calls, and passes the answers back.
 func ExampleLoop_UseTool() {
@@ -92,6 +114,35 @@ func ExampleLoop_CreateFile() {
 	// Output:
 	// bob's plan is unseen
 	// the plan is replaced
+}
+
+// A message either begins a thread, or names the message that it answers.
+func ExampleLoop_Say() {
+	board, cleanUp := newBoard()
+	defer cleanUp()
+	ctx := context.Background()
+	loop, err := board.OpenLoop(ctx, client.LoopOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	first, err := loop.Say(ctx, &boardpb.Post{Content: "The API is slow.", Under: &boardpb.Post_NoParent{NoParent: true}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := loop.Say(ctx, &boardpb.Post{Content: "A cache would help.", Under: &boardpb.Post_Parent{Parent: first.Version}}); err != nil {
+		log.Fatal(err)
+	}
+	said, _, err := board.Project(ctx, &wirepb.ProjectQuery{}, client.ReadOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, row := range said.Rows {
+		fmt.Println(row.Message.Sequence, row.Message.Content)
+	}
+	// Output:
+	// 1 The API is slow.
+	// 2 A cache would help.
 }
 
 // An agent reads a conversation once in full, and from then on only what is new. The delta repeats

@@ -9,6 +9,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
 )
 
 // A key has a version, which each write raises.
@@ -157,4 +158,25 @@ func ExampleBoard_Watch() {
 	// Output:
 	// facts/old 1
 	// facts/new 2
+}
+
+// A search takes plain words, and also finds other forms of them.
+func ExampleBoard_Find() {
+	board, cleanUp := newBoard()
+	defer cleanUp()
+	ctx := context.Background()
+	for key, text := range map[string]string{"findings/db": `"The pool deadlocks."`, "findings/api": `"Retries add load."`} {
+		if _, err := board.Append(ctx, key, []byte(text), client.AppendOptions{}); err != nil {
+			log.Fatal(err)
+		}
+	}
+
+	found, _, err := board.Find(ctx, &wirepb.FindQuery{Text: "why is there a deadlock?", Pattern: "findings/*"}, client.ReadOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, hit := range found.Hits {
+		fmt.Println(hit.Ref, hit.Snippet)
+	}
+	// Output: findings/db@1 The pool deadlocks.
 }

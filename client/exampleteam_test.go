@@ -45,6 +45,23 @@ func ExampleLoop_Lock() {
 	// locked [src/parser/lex.go]
 }
 
+// A message reaches the inbox of each recipient.
+func ExampleBoard_Send() {
+	board, cleanUp := newBoard()
+	defer cleanUp()
+	ctx := context.Background()
+
+	if _, err := board.Send(ctx, client.Letter{To: []string{"bob", "carol"}, Text: "The parser is done."}); err != nil {
+		log.Fatal(err)
+	}
+	inbox, _, err := board.As("carol").Inbox(ctx, client.InboxOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(inbox.Rows[0].Message.Content)
+	// Output: @bob @carol The parser is done.
+}
+
 // A message repeats until it is marked as read, so mark it after you have handled it.
 func ExampleBoard_Inbox() {
 	ann, cleanUp := newBoard()

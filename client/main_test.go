@@ -16,5 +16,6 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	defer func() { _ = os.RemoveAll(temp) }()
+	defer stopSharedNode()
 	m.Run()
 }

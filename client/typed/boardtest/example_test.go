@@ -1,0 +1,85 @@
+package boardtest_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"raftboard/client"
+	"raftboard/client/typed"
+	"raftboard/client/typed/boardtest"
+)
+
+// A test runs its job on a real board.
+func ExampleNew() {
+	inTest(func(t testing.TB) { // func TestShout(t *testing.T) {
+		ctx, board := t.Context(), boardtest.New(t)
+		shout := func(_ context.Context, job *typed.Job[string]) (string, error) {
+			return strings.ToUpper(job.Input), nil
+		}
+
+		if err := typed.Post(ctx, board, "claims/a", "apple"); err != nil {
+			t.Fatal(err)
+		}
+		if err := typed.Work(ctx, board, typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}, shout); err != nil {
+			t.Fatal(err)
+		}
+		result, err := typed.WaitForResult[string](ctx, board, "claims/a")
+		fmt.Println(result.Value, err)
+	})
+	// Output: APPLE <nil>
+}
+
+// Two agents use one board under their own names.
+func ExampleEndpoint() {
+	inTest(func(t testing.TB) { // func TestTeam(t *testing.T) {
+		endpoint := boardtest.Endpoint(t)
+		for _, name := range []string{"ann", "bob"} {
+			board, err := typed.Dial(client.Config{Endpoints: []string{endpoint}, As: name}, "default")
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = board.Close() })
+			ref, err := typed.Append(t.Context(), board, "facts/team", name+" is here")
+			fmt.Println(ref, err)
+		}
+	})
+	// Output:
+	// facts/team@1 <nil>
+	// facts/team@2 <nil>
+}
+
+// inTest runs the body of a test inside an example, to which go test gives no testing.T.
+func inTest(body func(testing.TB)) {
+	t := &exampleT{}
+	body(t)
+	for _, cleanUp := range slices.Backward(t.cleanUps) {
+		cleanUp()
+	}
+}
+
+// exampleT has the methods of testing.TB that the examples reach. Any other one panics.
+type exampleT struct {
+	testing.TB
+	cleanUps []func()
+}
+
+func (t *exampleT) Helper()                           {}
+func (t *exampleT) Context() context.Context          { return context.Background() }
+func (t *exampleT) Cleanup(fn func())                 { t.cleanUps = append(t.cleanUps, fn) }
+func (t *exampleT) Error(args ...any)                 { log.Fatal(args...) }
+func (t *exampleT) Fatal(args ...any)                 { log.Fatal(args...) }
+func (t *exampleT) Fatalf(format string, args ...any) { log.Fatalf(format, args...) }
+
+func (t *exampleT) TempDir() string {
+	dir, err := os.MkdirTemp("", "raftboard-example-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
