@@ -22,6 +22,10 @@ import (
 // AppendOptions, Changes and boardpb.Item. The caller may change the name. Content that nothing attaches is deleted after
 // the cluster's grace period. A file keeps its executable bit.
 //
+//	paper, err := board.Upload(ctx, "paper.pdf", bytes.NewReader(pdf), int64(len(pdf)), client.TransferOptions{})
+//	...
+//	item := &boardpb.Item{Key: "claims/review", Value: []byte(`{}`), Attachments: []*boardpb.Attachment{paper}}
+//
 // A transfer has no timeout while bytes move. It waits while its node has too many transfers, continues on another node if one
 // fails, and ends with ErrUnavailable once it has made no progress for Config.Timeout. ErrStoreUnavailable means that no node could
 // use the store. ErrTooLarge and ErrLimitAttachments come before any byte is sent. If r is a file that changes meanwhile, Upload

@@ -61,6 +61,10 @@ func ProfileConfig(name string) (Config, error) {
 // LoginConfig returns the endpoints, authorities and token of a login string, and touches no file. It fetches the authorities
 // from a node and checks them against the string's pin. If no node answers, the error is ErrUnavailable. The first call
 // of the client finds out whether the token is still valid.
+//
+//	cfg, err := client.LoginConfig(ctx, os.Getenv("RAFTBOARD_LOGIN"))
+//	...
+//	c, err := client.Dial(cfg)
 func LoginConfig(ctx context.Context, loginString string) (Config, error) {
 	login, err := invite.Parse(loginString, invite.Login)
 	if err != nil {

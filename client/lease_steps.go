@@ -26,6 +26,11 @@ func (b *Board) Steps(ctx context.Context, q *wirepb.StepsQuery, opts ReadOption
 // that returns in one commit. The result is JSON, and an empty one stands for null. An error of fn stores nothing.
 // That commit also carries what fn has given to [Lease.Add], so a stored step never lacks its cost.
 //
+//	draft, err := item.Step(ctx, "draft", func(ctx context.Context) ([]byte, error) { return json.Marshal(write(ctx)) })
+//	if err != nil {
+//		return client.Done{}, err
+//	}
+//
 // Give each step its own name. If calls with the same name overlap, each runs its own fn, and no result is stored. If an attempt
 // uses a name again after a call has returned, the item is parked, even if the function ignores the error.
 // If the function of Work fails, its running steps have a minute to finish, and no new one begins. So do not cancel ctx

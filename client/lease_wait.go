@@ -40,6 +40,13 @@ type WaitOptions struct {
 // before the wait into steps, so that it is not repeated. Post the awaited items with the option Child, so that retention does not
 // remove them.
 //
+//	keys, _, err := board.PostTo(ctx, "claims/pages", children, client.PostToOptions{Child: true})
+//	...
+//	pages, err := item.WaitFor(ctx, "pages", keys, client.WaitOptions{})
+//	if err != nil {
+//		return client.Done{}, err
+//	}
+//
 // If a result is lacking, the error is [ErrWaitFailed], and Waited says what there is. Running steps and posts finish first.
 // A wait is refused with a [Permanent] error inside a step, in a batch, after [Lease.UploadDir], if this attempt has already used
 // its name for a wait, and if the item would wait for itself.

@@ -38,6 +38,12 @@ type Lock struct {
 // Lock takes paths, all or none. A path is any text, and covers what is below it. The error is
 // ErrHeld, ErrTimeout, or ErrNotReady for a wait that would be a deadlock, and Result.Locks lists what is in the way.
 //
+//	loop, err := board.OpenLoop(ctx, client.LoopOptions{})
+//	...
+//	lock, _, err := loop.Lock(ctx, []string{"src/parser"}, client.LockOptions{Wait: time.Minute})
+//	...
+//	defer lock.Unlock(ctx)
+//
 // If the program runs in a Git work tree, and a path from its top leads through a symbolic link, Lock takes the target too.
 //
 // Two Locks of one loop keep each other out too, so the goroutines of a job can take turns. A caller that asks again for a path that it

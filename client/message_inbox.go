@@ -71,6 +71,12 @@ type InboxOptions struct {
 // Inbox reads the messages that mention the caller or answer its messages, the oldest first. They repeat until you
 // give the last one's number to MarkRead, so a crash loses none. A wait goes on across changes of the leader,
 // and through an outage if the board has answered this client before.
+//
+//	inbox, _, err := board.Inbox(ctx, client.InboxOptions{Wait: time.Minute})
+//	for _, row := range inbox.GetRows() {
+//		handle(row.Message.Content)
+//		_, err = board.MarkRead(ctx, row.Message.Sequence, 0)
+//	}
 func (b *Board) Inbox(ctx context.Context, opts InboxOptions) (*wirepb.InboxAnswer, Read, error) {
 	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
 		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Inbox{Inbox: &wirepb.InboxQuery{Name: opts.Name, After: opts.After,

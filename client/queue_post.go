@@ -65,6 +65,12 @@ type Posted struct {
 // fit are refused before anything is written; the board checks keys, values and permissions batch by batch.
 // The refusal of an item is an *ItemError.
 //
+//	items := []*boardpb.Item{
+//		{Key: "claims/build", Value: []byte(`"./..."`)},
+//		{Key: "claims/test", Value: []byte(`"./..."`), Needs: []string{"claims/build"}},
+//	}
+//	posted, err := board.PostAll(ctx, items, client.PostAllOptions{})
+//
 // After an error, Posted counts the batches that were acknowledged. Call PostAll again with the same
 // list to post the rest: the board skips what it had, even items that were finished and purged since.
 // If items exist with other values, it posts the rest, and returns an error that is both ErrExists and [ErrPartial].

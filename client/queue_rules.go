@@ -12,6 +12,8 @@ import (
 // Result.Tally.Changed is 0 if the rule was like that already. op.ResetBudgets sets sums to 0. To change a rule only if nobody else has,
 // set op.IfVersion to the Version of its row from [Board.Rules].
 //
+//	_, err := board.SetQueue(ctx, &boardpb.QueueSet{Pattern: "claims/*", MaxRunning: new(uint32(4))})
+//
 // The caller must be an orchestrator or an operator. Only an operator changes a budget that an operator has set, or its estimate.
 func (w writes) SetQueue(ctx context.Context, op *boardpb.QueueSet) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_QueueSet{QueueSet: op}})

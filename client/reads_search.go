@@ -10,6 +10,11 @@ import (
 
 // Find ranks what the board holds by some words: appended entries, current values, inputs, results, messages and
 // shared files. The snippets are others' text, so quote them before a model reads them.
+//
+//	found, _, err := board.Find(ctx, &wirepb.FindQuery{Text: "why is there a deadlock?"}, client.ReadOptions{})
+//	for _, hit := range found.GetHits() {
+//		fmt.Println(hit.Ref, hit.Snippet)
+//	}
 func (b *Board) Find(ctx context.Context, q *wirepb.FindQuery, opts ReadOptions) (*wirepb.FindAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Find{Find: cmp.Or(q, &wirepb.FindQuery{})}})
 	return resp.GetFind(), at, err

@@ -13,8 +13,13 @@ import (
 // Adding it again with a MaxDepth or StalledForMs other than 0 replaces that setting. [Board.TriggerWarning] finds
 // triggers that fire each other in a circle.
 //
+//	added, err := board.AddTrigger(ctx, &boardpb.TriggerAdd{Name: "verify", On: "findings/**", Post: "claims/verify/"})
+//
 // With a Schedule in place of On, the board posts one item for each due time. Adding it again changes its times. Its zone,
 // its value and a pause stay unless you give them. [Board.Triggers] tells its next times.
+//
+//	daily := &boardpb.Schedule{Cron: "0 9 * * *", Tz: "Europe/Oslo"}
+//	added, err := board.AddTrigger(ctx, &boardpb.TriggerAdd{Name: "report", Post: "claims/report/", Schedule: daily})
 //
 // The caller must be an orchestrator or an operator.
 func (w writes) AddTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardpb.Result, error) {

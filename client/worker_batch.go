@@ -14,6 +14,13 @@ import (
 // not wait until it is full. An item that has had an attempt comes alone, so that one item which breaks every call does not use up
 // the attempts of the others.
 //
+//	err := board.WorkBatch(ctx, opts, 32, func(ctx context.Context, batch []*client.Lease) (results []client.ItemResult, _ error) {
+//		for i, answer := range askModel(ctx, batch) {
+//			results = append(results, client.ItemResult{Lease: batch[i], Done: client.Done{Result: answer}})
+//		}
+//		return results, nil
+//	})
+//
 // fn returns a result for each item, in any order. Each result is treated as Work treats the result of its function. An item without
 // a result gets fn's error, or else fails with the reason that it had no result. With RetryFor, a Permanent error that applies to
 // several items fails them instead of parking them, because it does not say which item is bad.

@@ -14,6 +14,14 @@ import (
 // call goes anywhere else, so every node needs the same ones. BeforeWrite is asked again, up to three more times, if the file
 // that a call edits has changed meanwhile. A nil hook costs nothing.
 //
+//	cfg.Hooks.BeforeWrite = func(ctx context.Context, write *transport.Exchange) (rejection string, err error) {
+//		if slices.ContainsFunc(write.Texts, hasPassword) {
+//			return "no passwords on this board", nil
+//		}
+//		return "", nil
+//	}
+//	server, err := transport.Start(ctx, cfg)
+//
 // A hook must return when its context ends, which is after one second. It may be called concurrently, and must not change its
 // argument. A work batch bundles several commands of a worker, called its steps; a hook gets each step as a command of its own.
 type Hooks struct {

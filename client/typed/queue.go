@@ -98,6 +98,13 @@ type Result[T any] struct {
 // Results yields the items of a key or pattern, in the order of their keys. If some are not done, outdated or still to come, it yields only
 // [client.ErrPartial]. To wait for them first, call b.Client().WaitForQueue. A result that is gone or does not fit T comes with an error,
 // after which you may go on.
+//
+//	for result, err := range typed.Results[int](ctx, board, "claims/*") {
+//		if err != nil {
+//			return err
+//		}
+//		fmt.Println(result.Key, result.Value)
+//	}
 func Results[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Result[T], error] {
 	return decodeResults[T](ctx, b, pattern, b.board.Results(ctx, pattern, client.ReadOptions{}))
 }

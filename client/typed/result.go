@@ -18,6 +18,8 @@ type inJobKey struct{}
 
 // PostAndWait posts an item as [PostTo] does, and waits for its result as [WaitForResult] does.
 // Once the item is posted, Result.Key is set even with an error, so you can wait again.
+//
+//	result, err := typed.PostAndWait[int](ctx, board, "claims/words", "apple") // int is the type of the result
 func PostAndWait[Out, In any](ctx context.Context, b *Board, queue string, input In) (Result[Out], error) {
 	posted, err := postTo(ctx, b, queue, input, &boardpb.Item{}, client.PostToOptions{RepostRemoved: true})
 	if err != nil {

@@ -13,6 +13,11 @@ import (
 // returns that result and does not run fn. Give each step its own name, and return the error of Step from your job,
 // so that the worker can act on it; see [client.Lease.Step]. Inside fn, report the cost with job.Lease.Add.
 //
+//	draft, err := typed.Step(ctx, job, "draft", func() (string, error) { return askModel(ctx, job.Input) })
+//	if err != nil {
+//		return "", err
+//	}
+//
 // The result always passes through JSON, so every attempt sees the same. If that drops or changes a part of it, such as an
 // unexported field or an int in an any, the item is parked.
 // A field with the tag json:"-" is left out without a warning. An unchanged answer from the SDK of OpenAI or Anthropic

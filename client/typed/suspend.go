@@ -27,6 +27,14 @@ type Waited[T any] struct {
 // ended, that error is client.ErrSuspended, and the worker is free for other jobs. The job later runs again from the top, and the call with
 // this name then returns the results. So put the work before it into a [Step], and post the items with [PostChild] or [PostChildren].
 //
+//	key, err := typed.PostChild(ctx, board, "claims/pages", url)
+//	...
+//	pages, err := typed.WaitFor[int](ctx, job, "pages", []string{key}, typed.WaitOptions{})
+//	if err != nil {
+//		return 0, err
+//	}
+//	return pages.Results[key], nil
+//
 // A result that is lacking gives client.ErrWaitFailed, unless opts.Partial is set. That parks the item, as does a result
 // that does not fit T. [client.Lease.WaitFor] has the details.
 func WaitFor[T, In any](ctx context.Context, job *Job[In], name string, keys []string, opts WaitOptions) (Waited[T], error) {

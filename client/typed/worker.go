@@ -38,6 +38,11 @@ type Job[T any] struct {
 // parks the item, as does a result that is too large or cannot be encoded. So does a result of which JSON would drop a part,
 // and a [Step] that could give a wrong value.
 //
+//	opts := typed.WorkOptions{Pattern: "claims/*", Concurrency: 4}
+//	err := typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[string]) (int, error) {
+//		return len(job.Input), nil
+//	})
+//
 // With UntilEmpty, Work also waits for the items that other workers hold, and logs that after 10 s without a job.
 //
 // When ctx ends, Work lets the running jobs finish and returns nil. The context of fn ends only when the job must stop.
