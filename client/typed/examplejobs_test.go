@@ -74,7 +74,7 @@ func ExampleSleep() {
 
 	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}
 	check(typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[string]) (any, error) {
-		if err := typed.Sleep(ctx, job, "rest", 10*time.Millisecond); err != nil {
+		if err := typed.Sleep(ctx, job, "rest", time.Millisecond); err != nil {
 			return nil, err
 		}
 		fmt.Println("attempt", job.Attempt, "says:", job.Input)
