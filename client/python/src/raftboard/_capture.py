@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any, TextIO
 
-_log: ContextVar[Callable[[str], None] | None] = ContextVar("raftboard_capture", default=None)
+_log_of_prints: ContextVar[Callable[[str], None] | None] = ContextVar("raftboard_capture", default=None)
 _installing = threading.Lock()
 
 
@@ -23,7 +23,7 @@ class _Tee:
     def write(self, text: str) -> int:
         with printing_to(None):  # The stream may lead to an earlier _Tee, which must not log it again.
             written = self._stream.write(text)
-        if log := _log.get():
+        if log := _log_of_prints.get():
             log(text)
         return written
 
@@ -37,8 +37,8 @@ def printing_to(log: Callable[[str], None] | None) -> Iterator[None]:
         with _installing:
             if not isinstance(stream := getattr(sys, name), _Tee | None):
                 setattr(sys, name, _Tee(stream))
-    token = _log.set(log)
+    token = _log_of_prints.set(log)
     try:
         yield
     finally:
-        _log.reset(token)
+        _log_of_prints.reset(token)

@@ -29,8 +29,8 @@ class Draining(Protocol):
     def cut_short(self) -> None: ...
 
 
-_workers: dict[object, Draining] = {}
-_in_main_thread: set[object] = set()
+_draining_workers: dict[object, Draining] = {}
+_draining_in_main_thread: set[object] = set()
 
 
 class _Handler:
@@ -50,12 +50,12 @@ class _Handler:
 
         Return whether the previous handler must hear the signal too.
         """
-        workers = list(_workers.values())
+        workers = list(_draining_workers.values())
         is_first = any(not worker.signal_name for worker in workers)
         for worker in workers:
             if not worker.signal_name:
                 worker.drain(signal.Signals(number).name)
-            elif self.previous is not _sigterm.handle:  # _sigterm.handle gives the items back itself.
+            elif self.previous is not _sigterm.handle_sigterm:  # _sigterm.handle_sigterm gives the items back itself.
                 worker.cut_short()
         return not is_first or _is_programs_own(self.previous)
 
@@ -84,7 +84,7 @@ def _is_programs_own(handler: object) -> bool:
     Such a handler gets every signal, so that a server which runs beside the worker stops too.
     """
     is_of_asyncio_run = isinstance(handler, partial) and getattr(handler.func, "__module__", "") == "asyncio.runners"
-    return not is_of_asyncio_run and handler not in (signal.default_int_handler, _sigterm.handle)
+    return not is_of_asyncio_run and handler not in (signal.default_int_handler, _sigterm.handle_sigterm)
 
 
 @contextmanager
@@ -94,19 +94,19 @@ def draining_on_signals(worker: Draining) -> Iterator[None]:
     Only the main thread can set handlers, and those then serve the workers of all threads.
     """
     token = object()
-    _workers[token] = worker
+    _draining_workers[token] = worker
     if is_main := threading.current_thread() is threading.main_thread():
-        if not _in_main_thread:
-            _install()
-        _in_main_thread.add(token)
+        if not _draining_in_main_thread:
+            _install_handlers()
+        _draining_in_main_thread.add(token)
     try:
         yield
     finally:
-        _in_main_thread.discard(token)
-        if is_main and not _in_main_thread:
-            _restore()
-        _workers.pop(token, None)
-        if worker.signal_name and not _workers:
+        _draining_in_main_thread.discard(token)
+        if is_main and not _draining_in_main_thread:
+            _restore_handlers()
+        _draining_workers.pop(token, None)
+        if worker.signal_name and not _draining_workers:
             loop = engine().loop
             loop.call_soon_threadsafe(loop.call_later, LINGER_TIME, _warn_of_lingering, worker.signal_name)
 
@@ -119,7 +119,7 @@ def _warn_of_lingering(signal_name: str) -> None:
     )
 
 
-def _install() -> None:
+def _install_handlers() -> None:
     for number in signal.SIGTERM, signal.SIGINT:
         previous = signal.getsignal(number)
         if callable(previous) and not isinstance(previous, _Handler):  # An ignored signal stays ignored.
@@ -128,7 +128,7 @@ def _install() -> None:
         _ctrl_c.listen(True)
 
 
-def _restore() -> None:
+def _restore_handlers() -> None:
     if sys.platform == "win32":
         _ctrl_c.listen(False)
     for number in signal.SIGTERM, signal.SIGINT:
@@ -136,13 +136,13 @@ def _restore() -> None:
             signal.signal(number, handler.previous)
 
 
-def _after_fork() -> None:
+def _forget_draining_workers() -> None:
     """Remove the handlers in a process that a job has forked, so that it ends on its first signal."""
-    _workers.clear()
-    _in_main_thread.clear()
-    _restore()
-    _sigterm.restore()
+    _draining_workers.clear()
+    _draining_in_main_thread.clear()
+    _restore_handlers()
+    _sigterm.restore_sigterm()
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)
+    os.register_at_fork(after_in_child=_forget_draining_workers)

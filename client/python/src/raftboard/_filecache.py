@@ -12,8 +12,8 @@ from typing import IO
 
 from ._records import Attachment
 
-MAX_BYTES = 10 << 30
-MAX_FILES = 64  # Each takes a descriptor, of which macOS gives a process 256.
+MAX_CACHED_BYTES = 10 << 30
+MAX_CACHED_FILES = 64  # Each takes a descriptor, of which macOS gives a process 256.
 DISK_SHARE = 4  # The cache takes at most a quarter of the free space.
 PIECE = 1 << 20
 
@@ -69,8 +69,8 @@ class FileCache:
 
     def _make_room(self, size: int) -> bool:
         used = sum(entry.size for entry in self._entries.values())
-        limit = min(MAX_BYTES, (shutil.disk_usage(tempfile.gettempdir()).free + used) // DISK_SHARE)
-        while used + size > limit or len(self._entries) >= MAX_FILES:
+        limit = min(MAX_CACHED_BYTES, (shutil.disk_usage(tempfile.gettempdir()).free + used) // DISK_SHARE)
+        while used + size > limit or len(self._entries) >= MAX_CACHED_FILES:
             if size > limit or not (idle := self._idle()):
                 return False
             # If the cache has too many bytes, drop the oldest file. If it has only too many files, drop the smallest

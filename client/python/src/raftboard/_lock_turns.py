@@ -21,13 +21,13 @@ from ._paths import overlap
 if sys.platform != "win32":
     import fcntl
 
-_PREFIX = "lock-turn-"
+_TURN_PREFIX = "lock-turn-"
 
 
 class Turn:
     def __init__(self, handle: str, paths: Sequence[str]) -> None:
         self._paths, self._pid = paths, os.getpid()
-        descriptor, name = tempfile.mkstemp(prefix=_PREFIX, dir=lease_dir(handle))
+        descriptor, name = tempfile.mkstemp(prefix=_TURN_PREFIX, dir=lease_dir(handle))
         self._path, self._file = Path(name), os.fdopen(descriptor, "wb", buffering=0)
 
     def begin(self) -> bool:
@@ -36,7 +36,7 @@ class Turn:
             fcntl.flock(self._file, fcntl.LOCK_EX)
         host = socket.gethostname()  # Containers that share the directory have equal process ids.
         self._file.write(json.dumps([[host, self._pid], self._paths]).encode())
-        for path in self._path.parent.glob(f"{_PREFIX}*"):
+        for path in self._path.parent.glob(f"{_TURN_PREFIX}*"):
             # A file that is gone has ended. The process of one that is incomplete has yet to look, and will see ours.
             with suppress(FileNotFoundError, PermissionError, ValueError):
                 (their_host, pid), paths = json.loads(path.read_bytes())

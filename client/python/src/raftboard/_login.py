@@ -7,7 +7,7 @@ import unicodedata
 from dataclasses import dataclass, field
 
 PREFIX, JOIN_PREFIX = "rblogin_", "rbjoin_"
-_VERSION = 1
+_LOGIN_VERSION = 1
 _PIN_END, _CHECKSUM_BYTES = 33, 4
 _PUNCTUATION = "\"'`\u201c\u201d\u2018\u2019<>."
 _GRPC_PORT, _HTTP_PORT = "8970", "8972"
@@ -48,7 +48,7 @@ def parse_login(text: str) -> Login:
     body, checksum = raw[:-_CHECKSUM_BYTES], raw[-_CHECKSUM_BYTES:]
     if not body or checksum != hashlib.sha256(PREFIX.encode() + body).digest()[:_CHECKSUM_BYTES]:
         raise damaged
-    if body[0] != _VERSION:
+    if body[0] != _LOGIN_VERSION:
         raise ValueError("a newer raftboard made this login string: install the cluster's version of this package")
     words = body[_PIN_END:].decode(errors="replace").split(" ", 2)
     if len(words) != 3 or not all(words[:2]):

@@ -9,7 +9,7 @@ from functools import lru_cache
 from urllib.parse import unquote
 
 MASK = "***"
-LEAST_BYTES = 8  # A shorter value would also match ordinary words and numbers.
+LEAST_SECRET_BYTES = 8  # A shorter value would also match ordinary words and numbers.
 
 _SECRET_NAME = re.compile(
     r"(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|CREDENTIAL|AUTHORIZATION|CONN(ECTION)?_?STR|WEBHOOK"
@@ -45,7 +45,7 @@ def secrets_in_environment() -> set[str]:
         for text in texts:
             values += _passwords_in(text)
     parts = {part.strip() for value in values for part in (value, *value.splitlines())}
-    return {part for part in parts if len(part.encode(errors="replace")) >= LEAST_BYTES}
+    return {part for part in parts if len(part.encode(errors="replace")) >= LEAST_SECRET_BYTES}
 
 
 def _json_values(text: str) -> Iterator[str]:

@@ -10,7 +10,7 @@ from ._request import get
 from ._rules import Counts
 from ._session import Session
 
-TIMEOUT = 2.0  # The caller's own requests report a cluster that does not answer.
+NESTED_CHECK_TIMEOUT = 2.0  # The caller's own requests report a cluster that does not answer.
 
 
 async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, waits: bool = False) -> None:
@@ -21,7 +21,7 @@ async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, wai
     if not (is_whole_level or may_mean_folder):
         return
     with suppress(Error, TimeoutError):  # A board without nested keys refuses, and needs no warning.
-        async with asyncio.timeout(TIMEOUT):
+        async with asyncio.timeout(NESTED_CHECK_TIMEOUT):
             queue = await session.send(get("queue", pattern=pattern + "/**"))
         if nested := sum(Counts.parse(queue["counts"]).values()):
             fix = f"{pattern}* matches them too" if is_whole_level else f"{pattern}/** matches them"
@@ -40,7 +40,7 @@ async def warn_of_keys_below(session: Session, pattern: str) -> None:
     if pattern.endswith("**"):
         return
     with suppress(Error, TimeoutError):
-        async with asyncio.timeout(TIMEOUT):
+        async with asyncio.timeout(NESTED_CHECK_TIMEOUT):
             page = await session.send(get("keys", pattern=pattern + "/**", limit=1))
         for row in page["keys"]:
             fix = "** matches all keys" if pattern == "*" else f"{pattern}/** matches them"

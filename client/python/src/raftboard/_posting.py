@@ -21,11 +21,11 @@ from ._lease import ItemGrant, handle_of
 from ._records import Result, encode, given
 from ._refusals import checked
 from ._request import Request
-from ._result_calls import WaitCalls, deadline_after
+from ._result_calls import ResultWaitCalls, deadline_after
 from ._transfer import Progress
 
 
-class PostCalls(WaitCalls):
+class PostCalls(ResultWaitCalls):
     async def post_to(
         self,
         queue: str,

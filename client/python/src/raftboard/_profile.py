@@ -11,7 +11,7 @@ from ._shared_files import read_shared, read_shared_text
 from ._tls import read_certificates
 
 NO_PROFILE = "none"
-_VERSION = 1
+_PROFILE_VERSION = 1
 
 
 @dataclass(frozen=True)
@@ -61,8 +61,8 @@ def read_profile(name: str) -> Profile:
         raise ValueError(f"there is no profile {name!r} in {directory}: {login}, or see `raftboard profile list`")
     try:
         saved = json.loads(read_shared(folder / "profile.json"))
-        if not isinstance(saved, dict) or saved.get("version") != _VERSION:
-            raise ValueError(f"profile.json is not of version {_VERSION}, the only one that this package reads")
+        if not isinstance(saved, dict) or saved.get("version") != _PROFILE_VERSION:
+            raise ValueError(f"profile.json is not of version {_PROFILE_VERSION}, the only one that this package reads")
         urls, endpoints = _texts(saved.get("urls")), _texts(saved.get("endpoints"))
         token = read_token(token_file)
         if not (authorities := read_certificates(cacert)):

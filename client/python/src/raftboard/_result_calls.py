@@ -21,7 +21,7 @@ def deadline_after(timeout: float | None) -> float:
     return math.inf if timeout is None else now() + timeout
 
 
-class WaitCalls(Client):
+class ResultWaitCalls(Client):
     async def result(self, key: str, timeout: float | None = None, *, outdated: bool = False) -> Any:
         """Wait until an item is done, and return the value of its result. The wait outlives outages.
 

@@ -12,7 +12,7 @@ from types import TracebackType
 from ._causes import Permanent
 from ._config import setting
 
-MARKER = "died-of-permanent"  # As in cmd/raftboard/internal/job/stepdir.go.
+PERMANENT_MARKER = "died-of-permanent"  # As in cmd/raftboard/internal/job/stepdir.go.
 
 
 def mark_uncaught_permanent() -> None:
@@ -25,7 +25,7 @@ def mark_uncaught_permanent() -> None:
     def hook(kind: type[BaseException], error: BaseException, traceback: TracebackType | None) -> None:
         if isinstance(error, Permanent):
             with suppress(OSError):  # Without the file, the item only uses its other attempts before it is parked.
-                (job_directory / MARKER).touch()
+                (job_directory / PERMANENT_MARKER).touch()
         earlier_hook(kind, error, traceback)
 
     sys.excepthook = hook

@@ -10,8 +10,8 @@ from collections import deque
 from ._connection import LARGE_BYTES
 from ._engine import now
 
-LEAST_BYTES = 512 << 10
-TRANSIT_TIME = 2.0  # The limit is LEAST_BYTES plus what the link has carried in about this many past seconds.
+LEAST_WINDOW_BYTES = 512 << 10
+TRANSIT_TIME = 2.0  # The limit is LEAST_WINDOW_BYTES plus what the link carried in about this many past seconds.
 FIRST_GUESS = 128 << 10  # The expected size of an answer whose kind has had none yet.
 
 
@@ -72,7 +72,7 @@ class Window:
         return weight if weight >= LARGE_BYTES else 0
 
     def _has_room(self) -> bool:
-        return self._used < LEAST_BYTES + self._lately_carried()
+        return self._used < LEAST_WINDOW_BYTES + self._lately_carried()
 
     def _lately_carried(self) -> float:
         return self._carried * math.exp(min(self._carried_at - now(), 0) / TRANSIT_TIME)
