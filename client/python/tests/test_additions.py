@@ -7,7 +7,7 @@ from decimal import Decimal
 import pytest
 from test_attempts import eventually
 
-from raftboard import Stuck, _reporter
+from raftboard import Stuck, _attempt_log
 
 
 @pytest.fixture(autouse=True)
@@ -18,8 +18,8 @@ def item(board):
 @pytest.fixture
 def no_regular_reports(monkeypatch):
     """The board then has only what it would have after a crash."""
-    monkeypatch.setattr(_reporter, "REPORT_EVERY", 3600)
-    monkeypatch.setattr(_reporter, "ADDITIONS_EVERY", 3600)
+    monkeypatch.setattr(_attempt_log, "REPORT_EVERY", 3600)
+    monkeypatch.setattr(_attempt_log, "ADDITIONS_EVERY", 3600)
 
 
 def test_each_call_counts_once_through_failures_resumes_and_lost_answers(board, relay):
@@ -128,7 +128,7 @@ def test_totals_that_go_wrong_name_the_method_once(board, caplog):
 
 
 def test_an_addition_does_not_wait_for_the_regular_report(board, monkeypatch):
-    monkeypatch.setattr(_reporter, "REPORT_EVERY", 3600)
+    monkeypatch.setattr(_attempt_log, "REPORT_EVERY", 3600)
     with board.claim("claims/a") as lease:
         lease.add(usd=1)
         eventually(lambda: board.sums("claims/*") == {"usd": 1})

@@ -14,7 +14,7 @@ from cluster import Cluster
 from systems import CAN_LINK, IS_WINDOWS, needs_links, needs_unix
 
 import raftboard
-from raftboard import Item, _filecache, _kept, _transfer, _workspace
+from raftboard import Item, _kept, _transfer, _workspace
 
 MIB = 1 << 20
 
@@ -304,7 +304,7 @@ def test_a_store_that_is_down_uses_no_attempt(binary, tmp_path, work, patience, 
             stop.set()
 
     monkeypatch.setattr(_workspace, "LEAST_PATIENCE", patience)
-    monkeypatch.setattr("raftboard._jobfiles.GIVE_BACK_TIME", 59.5)
+    monkeypatch.setattr("raftboard._attachments.GIVE_BACK_TIME", 59.5)
     with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
         board.post("claims/reads", 1, attach=until_the_store_works(board, file("a")))
         board.post_all([Item("claims/writes", 1), Item("claims/plain", 1)])
@@ -531,7 +531,7 @@ def test_the_thread_of_a_cancelled_copy_does_not_disturb_the_next_one(tmp_path):
 
     (tmp_path / "model").write_bytes(data := os.urandom(16 * MIB))
     with (tmp_path / "model").open("rb") as source:
-        cached, together = _filecache.Cached(len(data), file=source), threading.Barrier(2)
+        cached, together = _workspace.Cached(len(data), file=source), threading.Barrier(2)
         (cancelled := threading.Thread(target=copy, args=[tmp_path / "a"])).start()
         copy(tmp_path / "b")
         cancelled.join()

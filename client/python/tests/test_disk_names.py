@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 import raftboard
-from raftboard import _disk_names, _paths
+from raftboard import _disk, _locks
 
 ON_WINDOWS = sys.platform == "win32"
 
@@ -58,7 +58,7 @@ def test_a_job_gets_all_files_under_their_names_or_the_item_is_left_to_others(bo
 
 @pytest.mark.parametrize("in_batches", [False, True])
 def test_a_worker_whose_disk_ignores_case_finishes_the_rest(board, tmp_path, monkeypatch, caplog, in_batches):
-    monkeypatch.setattr(_disk_names.NameSet, "_takes_for_one", lambda *_: True)
+    monkeypatch.setattr(_disk.NameSet, "_takes_for_one", lambda *_: True)
     post_with_files(board, tmp_path, ["Makefile", "makefile"])
     assert_left_to_others(board, in_batches)
     assert "takes 'Makefile' and 'makefile' for one name" in caplog.text
@@ -69,13 +69,13 @@ def test_a_lock_names_a_file_as_other_systems_do(tmp_path, monkeypatch):
         (tmp_path / folder).mkdir(parents=True)
     monkeypatch.chdir(tmp_path)
     on_disk = ["src/Parser"] if one_name(tmp_path, "a", "A") else []
-    assert _paths.path_list(os.path.join("src", "parser")) == ["src/parser", *on_disk]
+    assert _locks.path_list(os.path.join("src", "parser")) == ["src/parser", *on_disk]
 
 
 def test_a_directory_is_listed_once_and_what_is_in_the_way_is_no_limit_of_the_disk(tmp_path, monkeypatch):
     for name in ("a", "b", "Reports"):
         (tmp_path / name).mkdir()
-    listed, listdir, names = [], os.listdir, _disk_names.NameSet(tmp_path)
+    listed, listdir, names = [], os.listdir, _disk.NameSet(tmp_path)
     monkeypatch.setattr(os.path, "lexists", lambda _: True)
     monkeypatch.setattr(os, "listdir", lambda path: listed.append(path) or listdir(path))
     names.add(["a"])
@@ -86,5 +86,5 @@ def test_a_directory_is_listed_once_and_what_is_in_the_way_is_no_limit_of_the_di
 
 
 def test_only_a_missing_path_on_windows_counts_as_too_long():
-    assert not _disk_names.is_too_long(OSError(9, "bad descriptor", 7))
-    assert _disk_names.is_too_long(FileNotFoundError(2, "missing", "x" * 300)) == ON_WINDOWS
+    assert not _disk.is_too_long(OSError(9, "bad descriptor", 7))
+    assert _disk.is_too_long(FileNotFoundError(2, "missing", "x" * 300)) == ON_WINDOWS

@@ -4,7 +4,7 @@ import logging
 import pytest
 
 import raftboard
-from raftboard import _failure_log
+from raftboard import _worker_log
 from raftboard._engine import log
 
 
@@ -21,7 +21,7 @@ def test_only_a_terminal_gets_one_traceback_and_a_count(has_file, board, monkeyp
     streams = [Terminal(), io.StringIO()] if has_file else [Terminal()]
     monkeypatch.setattr(log, "handlers", [logging.StreamHandler(stream) for stream in streams])
     monkeypatch.setattr(log, "propagate", False)
-    monkeypatch.setattr(_failure_log, "COUNT_EVERY", 3600)
+    monkeypatch.setattr(_worker_log, "COUNT_EVERY", 3600)
     board.post_all(raftboard.Item(f"claims/{n:02}", n) for n in range(21))
     with pytest.raises(raftboard.Stuck):
         board.work("claims/*", job, until_empty=True, max_attempts=1)

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from raftboard import Error, Item, _idling, _worker
+from raftboard import Error, Item, _worker, _worker_log
 
 
 def test_a_worker_says_once_whose_item_it_waits_for(board, bob, caplog, monkeypatch):
@@ -18,7 +18,7 @@ def test_a_worker_says_once_whose_item_it_waits_for(board, bob, caplog, monkeypa
         return 0
 
     counts = []
-    monkeypatch.setattr(_idling, "QUIET_WAIT", 0)
+    monkeypatch.setattr(_worker_log, "QUIET_WAIT", 0)
     monkeypatch.setattr(_worker, "count_again_in", finish_at_the_third_count)
     bob.post_all([Item("claims/a", 1), Item("claims/b", 2)])
     with bob.claim("claims/a", ttl=900) as later, bob.claim("claims/b") as sooner, ThreadPoolExecutor(1) as pool:

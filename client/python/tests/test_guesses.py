@@ -12,7 +12,7 @@ from unittest import mock
 import pytest
 
 import raftboard
-from raftboard._snippets import for_caller
+from raftboard._errors import for_caller
 
 
 class Prompt:

@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 import pytest
 
 import raftboard
-from raftboard import Item, Suspended, WaitFailed, WorkSummary, _wait_running
+from raftboard import Item, Suspended, WaitFailed, WorkSummary, _waits
 
 PARENT = "claims/parent"
 HOUR = 3600
@@ -260,7 +260,7 @@ def test_a_running_step_gets_the_step_that_it_needs(options, board, monkeypatch)
         await asyncio.gather(lease.step("needy", ready.wait), needed(), lease.sleep("nap", 0.001))
 
     ready = asyncio.Event()
-    monkeypatch.setattr(_wait_running, "HOLD_BACK_TIME", 0.05)
+    monkeypatch.setattr(_waits, "HOLD_BACK_TIME", 0.05)
     assert work_async(options, job, time_limit=30) == WorkSummary(done=1, waiting=1)
 
 
@@ -272,7 +272,7 @@ def test_a_step_that_fails_beside_a_wait_fails_the_attempt(options, board, monke
 
         await in_group(lease.step("failing", failing), lease.sleep("nap", HOUR))
 
-    monkeypatch.setattr(_wait_running, "FAILING_TIME", 30)
+    monkeypatch.setattr(_waits, "FAILING_TIME", 30)
     with pytest.raises(raftboard.Stuck):
         work_async(options, job, max_attempts=1)
     assert "no model" in state_of(board).reason
@@ -285,7 +285,7 @@ def test_a_suspended_job_that_lingers_is_stopped(options, monkeypatch):
         except Suspended:
             await asyncio.Event().wait()
 
-    monkeypatch.setattr(_wait_running, "UNWINDING_TIME", 0)
+    monkeypatch.setattr(_waits, "UNWINDING_TIME", 0)
     assert work_async(options, job) == WorkSummary(done=1, waiting=1)
 
 

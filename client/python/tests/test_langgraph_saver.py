@@ -310,7 +310,7 @@ def test_pruning_removes_what_a_failed_upload_left(on_keys, board, configure, mo
         put(saver, {"text": noise(0, 1_500_000)}, parent)
     saver.prune(["t"])
     assert len(stored(board)) > 1
-    monkeypatch.setattr("raftboard._graph_records.UPLOAD_TIME", 0)
+    monkeypatch.setattr("raftboard._graph_storage.UPLOAD_TIME", 0)
     saver.prune(["t"])
     assert len(stored(board)) == 1 and latest(saver) == {"text": "old"}
 

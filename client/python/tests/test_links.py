@@ -8,8 +8,8 @@ import pytest
 from relay import Relay
 
 from raftboard import Board
+from raftboard._http import Window
 from raftboard._proxy import proxy_for
-from raftboard._window import Window
 
 VALUE = "x" * 400_000
 

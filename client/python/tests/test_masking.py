@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from raftboard._masking import masked, secrets_in_environment
+from raftboard._attempt_log import masked, secrets_in_environment
 
 CASES = json.loads((Path(__file__).parents[3] / "client/worker/joblog/testdata/secrets.json").read_bytes())
 

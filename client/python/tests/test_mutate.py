@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import raftboard
-from raftboard import Item, _mutate_turns
+from raftboard import Item, _keys
 
 
 def increment(board):
@@ -87,7 +87,7 @@ def test_a_caller_goes_ahead_when_the_line_stands_still(board, monkeypatch):
             pool.submit(increment, board).result(60)
         return [value]
 
-    monkeypatch.setattr(_mutate_turns, "MAX_STANDSTILL", 0.05)
+    monkeypatch.setattr(_keys, "MAX_STANDSTILL", 0.05)
     with ThreadPoolExecutor(1) as pool:
         assert board.mutate("draft", change, default=None).value == [1]
 
@@ -104,5 +104,5 @@ def test_cancelled_tasks_leave_the_line(options, monkeypatch):
                 task.cancel()
             return [result.value for result in await others]
 
-    monkeypatch.setattr(_mutate_turns, "MAX_STANDSTILL", 3600)
+    monkeypatch.setattr(_keys, "MAX_STANDSTILL", 3600)
     assert asyncio.run(main()) == list(range(1, 21))

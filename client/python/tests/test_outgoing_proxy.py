@@ -16,7 +16,7 @@ import pytest
 from cluster import Cluster
 
 import raftboard
-from raftboard._dialer import Dialer
+from raftboard._http import Dialer
 
 HOST = "127.1"  # The system reads this as 127.0.0.1, but the client takes it for a name, to which the proxy applies.
 

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import raftboard
-from raftboard import _result_calls
+from raftboard import _results
 
 
 def test_a_post_whose_answer_is_lost_adds_one_item(relay, board):
@@ -154,8 +154,8 @@ def test_a_batch_names_the_item_for_which_it_posts(board):
 
 
 def test_a_wait_says_once_that_no_worker_runs_and_returns_the_result(relay, board, caplog, monkeypatch):
-    monkeypatch.setattr(_result_calls, "QUIET_WAIT", 0.01)
-    monkeypatch.setattr(_result_calls, "POLL_TIME", 0.01)
+    monkeypatch.setattr(_results, "QUIET_WAIT", 0.01)
+    monkeypatch.setattr(_results, "POLL_TIME", 0.01)
     with ThreadPoolExecutor(1) as pool:
         waiter = pool.submit(relay.board.post_and_wait, "claims", 6, timeout=60)
         for _ in range(3):

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import raftboard
-from raftboard import Conflict, Item, NotGranted, Refused, _lock_waiting
+from raftboard import Conflict, Item, NotGranted, Refused, _locks
 
 
 @pytest.mark.parametrize(("kind", "function"), [("Board", "connect"), ("AsyncBoard", "connect_async")])
@@ -212,7 +212,7 @@ def test_a_lock_excludes_other_tasks(options):
 def test_nested_locks_do_not_wait_for_ever(board, taken, monkeypatch):
     with board.lock("src"), pytest.raises(NotGranted, match="enclosing block"), board.lock("src/parser"):
         pass
-    monkeypatch.setattr(_lock_waiting, "NESTED_WAIT", 0.01)
+    monkeypatch.setattr(_locks, "NESTED_WAIT", 0.01)
     with board.lock("src"), pytest.raises(NotGranted, match="in one call"), board.lock("deploy"):
         pass
     with board.claim("claims/b") as lease, lease.lock("src"), lease.lock("src/parser") as inner:

@@ -43,7 +43,7 @@ def test_windows_itself_puts_a_count_at_the_end_of_the_file(tmp_path):
     import _winapi
     import msvcrt
 
-    with open(path := tmp_path / "田中", "ab", opener=raftboard._counts_file.open_for_appending) as file:
+    with open(path := tmp_path / "田中", "ab", opener=raftboard._counts.open_for_appending) as file:
         path.write_bytes(b"theirs ")
         _winapi.WriteFile(msvcrt.get_osfhandle(file.fileno()), b"ours")  # Unlike file.write, this does not seek first.
     assert path.read_bytes() == b"theirs ours"
@@ -54,7 +54,7 @@ def test_processes_that_add_at_the_same_time_lose_nothing(tmp_path, start_script
     path, grant = tmp_path / "田中", {"key": "claims/a", "generation": 1}
     script = f"""
 import pathlib
-counts = raftboard._counts_file.CountsFile(pathlib.Path({str(path)!a}), {grant})
+counts = raftboard._counts.CountsFile(pathlib.Path({str(path)!a}), {grant})
 print(flush=True)
 next(board.watch("draft", after_rev=0))
 for _ in range(1000):

@@ -16,7 +16,7 @@ from systems import needs_shell
 from test_attempts import eventually, post
 
 import raftboard
-from raftboard import PauseWorker, RetryAfter, WorkSummary, _reporter
+from raftboard import PauseWorker, RetryAfter, WorkSummary, _attempt_log
 
 work = test_attempts.work
 BARS = json.loads((Path(__file__).parents[3] / "client/worker/joblog/testdata/redraw.json").read_text("utf-8"))
@@ -105,7 +105,7 @@ def test_a_worker_delivers_the_counts_of_a_cancelled_attempt_before_it_returns(b
         lease.wait_lost(60)
         lease.progress(tokens=7)
 
-    monkeypatch.setattr(_reporter, "GIVE_UP_AFTER", 0)
+    monkeypatch.setattr(_attempt_log, "GIVE_UP_AFTER", 0)
     body = b'{"code":"rate_limited","status":429}'
     head = b"HTTP/1.1 429 Busy\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n" % len(body)
     relay.own_answers, relay.own_answers_for = [head + body] * 3, b"/claims/report"

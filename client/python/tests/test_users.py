@@ -7,7 +7,7 @@ import sys
 import pytest
 from cluster import ROOT
 
-from raftboard._user_name import name_for
+from raftboard._config import name_for
 
 CASES = json.loads((ROOT / "client/testdata/default_names.json").read_bytes())["cases"]
 VARIABLES = "LOGNAME", "USER", "LNAME", "USERNAME"

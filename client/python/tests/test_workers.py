@@ -130,7 +130,7 @@ def test_a_second_signal_gives_the_item_back_and_ends_the_program(board, start_d
 @pytest.mark.parametrize("number", SIGNALS)
 def test_the_programs_own_handler_hears_the_signal_and_a_lingering_process_is_named(start_draining, number):
     script = f"""
-raftboard._draining.LINGER_TIME = 0
+raftboard._stopping.LINGER_TIME = 0
 signal.signal({number}, lambda *_: print("heard", flush=True))
 board.work("claims/*", job, drain_timeout=0)
 threading.Event().wait(60)

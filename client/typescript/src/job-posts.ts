@@ -20,7 +20,7 @@ const ownLeases = new Set<string>();
 
 const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
 
-/** Where the processes to which a job has handed its lease count their posts. Python's _lease_dir.py names it in the same way. */
+/** Where the processes to which a job has handed its lease count their posts. Python's _workspace.py names it in the same way. */
 const leaseDirectory = (lease: string) => join(tmpdir(), `raftboard-lease-${sha256(lease).slice(0, 32)}`);
 
 export const beginCalls = (lease: string) => ownLeases.add(lease);

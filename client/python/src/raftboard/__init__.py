@@ -2,7 +2,7 @@
 
 import typing as _typing
 
-from . import _guesses, _uncaught
+from . import _causes, _guesses
 from ._backlog import Item, Posted
 from ._blocking import Board, Lease, Lock, PhaseLock, Watch
 from ._board import AsyncBoard
@@ -24,8 +24,8 @@ from ._errors import (
     UnknownOutcome,
 )
 from ._inbox import Agent, Message, News, Sent
-from ._lease import AsyncLease, AsyncLock
-from ._locks import Unlocked
+from ._lease import AsyncLease
+from ._locks import AsyncLock, Unlocked
 from ._logs import Log, LoggedAttempt, LogPiece
 from ._phases import AsyncPhaseLock
 from ._records import (
@@ -144,7 +144,7 @@ __all__ = [
     "connect_async",
 ]
 
-_uncaught.mark_uncaught_permanent()
+_causes.mark_uncaught_permanent()
 
 if not _typing.TYPE_CHECKING:  # A type checker that saw this function would accept every name.
 

@@ -5,10 +5,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ._claiming import separate_job
 from ._engine import log
 from ._errors import Error, NotFound
 from ._inbox import _Attempt, _job
-from ._jobagent import separate_job
 from ._lease import ItemGrant
 from ._records import Object, Result, SharedFile, encode
 from ._request import Request, get, post

@@ -1,28 +1,33 @@
-"""Collects what a job tells about its attempt: its log, its progress and its counts.
+"""Collects what a job tells about its attempt, and sends it to the board: its log, its progress and its counts.
 
-Any thread may write, and none waits for the network. The session's Reporter sends what is new to the board.
+Any thread may write, and none waits for the network. The session's Reporter sends what is new. Secrets are kept out of
+all text that a worker sends to the board.
 """
 
+import asyncio
 import base64
+import json
 import logging
 import math
+import os
+import re
 import sys
 import threading
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from dataclasses import dataclass
-from functools import cached_property
-from typing import Protocol
+from functools import cached_property, lru_cache
+from itertools import islice
+from typing import Any, Protocol, TextIO
+from urllib.parse import unquote
 
-from ._capture import printing_to
 from ._causes import describe, is_clean_exit, job_traceback
 from ._config import Config
-from ._counts_file import CountsFile
-from ._engine import Engine, now
-from ._masking import masked, secrets_in_environment, settled
+from ._counts import CountsFile, Totals
+from ._engine import Engine, log, now
+from ._errors import Error, RateLimited, Unavailable
 from ._records import Object, given
-from ._redraw import Rows
-from ._totals import Totals
 
 TAIL_BYTES = 32 << 10
 MAX_LINE_BYTES = 512  # Of a progress text, and of the reason of a failure.
@@ -379,3 +384,371 @@ class _AttemptLogHandler(logging.Handler):
             self._attempt_log.write(f"{level}{self.format(record)}\n")
         except Exception:
             self.handleError(record)
+
+
+# Sending reports
+
+REPORT_EVERY = 1.0
+# After a job has added a cost, the next report comes this soon. A kill would lose an unsent cost, but each report is a
+# commit, so it is not sent at once.
+ADDITIONS_EVERY = 0.1
+WHILE_OFF_EVERY = 10.0  # A board that keeps no output gets a report this often, to show when a job last printed.
+TRY_AGAIN_AFTER = 60.0  # A board that keeps no output is offered some again after so long.
+GIVE_UP_AFTER = 600.0  # In an outage, the log of an ended attempt is dropped after so long, unless counts are unsent.
+LAST_COUNTS_TIME = 60.0  # For so long, a worker that stops waits for the board to take its counts.
+MAX_REPORTS = 1024
+LEAST_BYTES, FIRST_BYTES, MOST_BYTES = 8 << 10, 64 << 10, 512 << 10  # The bounds and the first value of `_room`.
+
+
+class Reporter:
+    """Sends the logs, progress and counts of all a session's attempts.
+
+    They go in one request of bounded size each second, or together with the request that ends a lease.
+    All methods but `add` and `hurry` run on the engine, which is the client's background thread.
+    """
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, send: Callable[[list[Object]], Awaitable[Object]]) -> None:
+        self._loop, self._send = loop, send
+        # The logs that may have something new, in the order in which they are sent.
+        self._pending: dict[AttemptLog, None] = {}
+        self._unanswered: set[AttemptLog] = set()  # The logs in the last request, until the board has answered it.
+        self._task: asyncio.Task[None] | None = None
+        self._sending = asyncio.Lock()
+        self._hurried = False
+        self._room = FIRST_BYTES  # The bytes of output in one request. It adapts to the speed of the link.
+        self._logs_off_at = -math.inf  # When the board last said that it keeps no output.
+        self._warned: set[str] = set()
+
+    def add(self, attempt_log: AttemptLog) -> None:
+        if attempt_log not in self._pending:
+            self._pending[attempt_log] = None
+            self._loop.call_soon_threadsafe(self._start)
+
+    def hurry(self) -> None:
+        """Send the next report early, because a job has added a cost that a crash would lose."""
+        self._hurried = True
+
+    async def _rest(self) -> None:
+        for _ in range(math.ceil(REPORT_EVERY / ADDITIONS_EVERY)):
+            await asyncio.sleep(ADDITIONS_EVERY)
+            if self._hurried:
+                break
+        self._hurried = False
+
+    def _start(self) -> None:
+        if not self._task or self._task.done():
+            self._task = asyncio.create_task(self._run())
+
+    async def _run(self) -> None:
+        while self._pending:
+            await self._rest()
+            try:
+                await self._send_round(only_changes=now() - self._logs_off_at < WHILE_OFF_EVERY)
+            except Exception:
+                log.exception("sending the logs of jobs failed unexpectedly, and is tried again")
+
+    async def flush(self, timeout: float, attempt_logs: Sequence[AttemptLog] | None = None) -> None:
+        """Send some logs now, by default the closed ones. What an outage leaves is tried again later."""
+        if attempt_logs is None:
+            attempt_logs = [attempt_log for attempt_log in self._pending.copy() if attempt_log.closed_at < math.inf]
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout):
+                while any(attempt_log.has_news for attempt_log in attempt_logs) and await self._send_round():
+                    pass
+
+    async def flush_counts(self) -> None:
+        """Wait for the regular reports to deliver the counts of ended attempts, because budgets rest on them."""
+        deadline = now() + LAST_COUNTS_TIME
+        while any(each.has_unsent_counts and each.closed_at < math.inf for each in self._pending.copy()):
+            if now() > deadline:
+                return log.warning("the counts of some attempts have not reached the board, so its sums may lack them")
+            await asyncio.sleep(0.1)
+
+    def last_reports(self, attempt_logs: Iterable[AttemptLog]) -> list[Report]:
+        """Make the reports that go with a request which ends these attempts."""
+        return self._make_reports([each for each in attempt_logs if each.has_last_report], MOST_BYTES, ending=True)
+
+    def is_unanswered(self, attempt_log: AttemptLog) -> bool:
+        return attempt_log in self._unanswered
+
+    def delivered(self, reports: Iterable[Report]) -> None:
+        for report in reports:
+            report.attempt_log.delivered(report)
+            self._requeue(report.attempt_log)
+
+    def _requeue(self, attempt_log: AttemptLog) -> None:
+        # The log is removed before it is checked for news, so that a write in another thread is never missed.
+        self._pending.pop(attempt_log, None)
+        if attempt_log.has_news:
+            self.add(attempt_log)
+
+    def _make_reports(self, attempt_logs: Sequence[AttemptLog], room: int, ending: bool = False) -> list[Report]:
+        """Make a report of each log, with at most `room` bytes of output in all.
+
+        Each log gets an equal share. The short logs come first, so the long ones get what those leave unused.
+        """
+        reports: list[Report] = []
+        with_data = now() - self._logs_off_at >= TRY_AGAIN_AFTER
+        for attempt_log in sorted(attempt_logs, key=lambda attempt_log: attempt_log.unsent_bytes):
+            share = min(room // (len(attempt_logs) - len(reports)), attempt_log.unsent_bytes)
+            reports.append(attempt_log.report(share, with_data=with_data, ending=ending))
+            room -= share
+        return reports
+
+    async def _send_round(self, only_changes: bool = False) -> bool:
+        """Send one request. Return False if no report was due, or if an outage or a rate limit has held it up.
+
+        With `only_changes`, a log is left out if it has nothing new but output.
+        """
+        async with self._sending:
+            for attempt_log in self._pending.copy():
+                self._requeue(attempt_log)
+            due = (attempt_log for attempt_log in self._pending.copy() if attempt_log.has_changes or not only_changes)
+            reports = self._make_reports(list(islice(due, MAX_REPORTS)), self._room)
+            self._unanswered = {report.attempt_log for report in reports}
+            try:
+                if reports:
+                    await self._post(reports)
+            except (Unavailable, RateLimited):  # No warning is needed: the lease renewals warn of an outage.
+                old = (report for report in reports if now() - report.attempt_log.closed_at > GIVE_UP_AFTER)
+                self._settle(report for report in old if not report.attempt_log.has_unsent_counts)
+                return False
+            except Error as error:
+                self._refused(error)
+            self._unanswered = set()
+            self._settle(reports)
+            return bool(reports)
+
+    def _settle(self, reports: Iterable[Report]) -> None:
+        """Treat these reports as sent, whether the board has taken them or they are given up."""
+        for report in reports:
+            report.attempt_log.settle_cause(logs_off=self._logs_off_at > -math.inf)
+            self.delivered([report])
+
+    async def _post(self, reports: Sequence[Report]) -> None:
+        began = now()
+        # Only a full request shows the speed of the link. `_room` is halved if it is slow, and doubled if it is fast.
+        filled = sum(report.attempt_log.unsent_bytes for report in reports) >= self._room
+        try:
+            answer = await self._send([{"lease": report.attempt_log.handle, **report.json} for report in reports])
+        finally:
+            if filled and now() - began > REPORT_EVERY:
+                self._room = max(self._room // 2, LEAST_BYTES)
+        if filled and now() - began < REPORT_EVERY / 2:
+            self._room = min(self._room * 2, MOST_BYTES)
+        self._logs_off_at = now() if answer["logs_off"] else -math.inf
+        for row in answer["results"]:
+            if row.get("code") not in (None, "not_found"):  # The log of a purged item has nowhere to go.
+                self._refused(Error(row))
+
+    def _refused(self, error: Error) -> None:
+        if error.code not in self._warned:
+            self._warned.add(error.code)
+            log.warning("the board did not take the log, progress or counts of a job: %s", error)
+
+
+# Capturing what a job prints
+
+_log_of_prints: ContextVar[Callable[[str], None] | None] = ContextVar("raftboard_capture", default=None)
+_installing = threading.Lock()
+
+
+class _Tee:
+    """Wraps stdout or stderr. It stays in place after the job, because handlers and progress bars may hold on to it."""
+
+    def __init__(self, stream: TextIO) -> None:
+        self._stream = stream
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
+
+    def write(self, text: str) -> int:
+        with printing_to(None):  # The stream may lead to an earlier _Tee, which must not log it again.
+            written = self._stream.write(text)
+        if log := _log_of_prints.get():
+            log(text)
+        return written
+
+    def writelines(self, lines: Iterable[str]) -> None:
+        self.write("".join(lines))
+
+
+@contextmanager
+def printing_to(log: Callable[[str], None] | None) -> Iterator[None]:
+    """Copy what a job prints into that job's log, even while other jobs print to the same stdout and stderr."""
+    for name in ("stdout", "stderr") if log else ():
+        with _installing:
+            if not isinstance(stream := getattr(sys, name), _Tee | None):
+                setattr(sys, name, _Tee(stream))
+    token = _log_of_prints.set(log)
+    try:
+        yield
+    finally:
+        _log_of_prints.reset(token)
+
+
+# Progress bars
+
+MAX_ROWS, MAX_ROW_LENGTH = 100, 4 << 10  # What is larger passes as ordinary output.
+
+_CONTROL = re.compile(r"(\x1b\[[0-?]{0,32}[@-~]|\x1b[78]|[\r\n\b])")
+
+
+class Rows:
+    """A small model of a terminal, which takes the old states of progress bars out of a job's output.
+
+    They would push useful lines out of the log. It holds the unfinished line, and the rows above it to which the cursor
+    has returned.
+    """
+
+    def __init__(self) -> None:
+        self._rows = [""]
+        self._row = 0  # The index of the cursor's row.
+        self._lines = 0  # The lines that have ended since the cursor last moved up.
+        self._back = False  # The cursor has gone back, so the next text replaces its row.
+
+    def __bool__(self) -> bool:
+        return any(self._rows)
+
+    def flush(self) -> str:
+        text = "\n".join(self._rows)
+        self._rows = [""]
+        self._row = 0
+        return text
+
+    def write(self, text: str) -> str:
+        """Return the output that is final."""
+        # The split gives plain text at even positions, and a control code at each odd one.
+        parts = enumerate(_CONTROL.split(text))
+        return "".join(self._obey(part) if n % 2 else self._print(part, bool(part.strip())) for n, part in parts)
+
+    def _print(self, text: str, visible: bool) -> str:
+        if not self._back:
+            self._rows[self._row] += text
+        # Only visible text replaces the row. So a bar that is erased with spaces keeps its last state.
+        elif visible:
+            self._rows[self._row] = "\r" + text
+            self._back = False
+        return self.flush() if len(self._rows[self._row]) > MAX_ROW_LENGTH else ""
+
+    def _obey(self, code: str) -> str:
+        """Apply a control character or an ANSI escape sequence, and return the output that has become final."""
+        # How many rows the cursor moves. "H" goes to the top of the screen, which is taken as the start of the drawing.
+        # Other codes have the number in front of their last letter, and the default is 1.
+        distance = self._lines if code[-1] == "H" else int(code[2:-1]) if code[2:-1].isdigit() else 1
+        if code == "\n":
+            return self._newline()
+        if code == "\b":
+            self._rows[self._row] = self._rows[self._row][:-1]
+            return ""
+        if code[-1] in "AFH":  # The cursor moves up. Empty rows stand for those that are final already.
+            self._rows[:0] = [""] * min(distance - self._row, MAX_ROWS - len(self._rows))
+            self._row = max(self._row - distance, 0)
+            self._lines = 0
+        elif code[-1] in "BE":  # The cursor moves down.
+            self._row = min(self._row + distance, len(self._rows) - 1)
+        elif code[-1] in "\rGDu8":  # The cursor moves back within its row.
+            pass
+        else:  # Any other code, such as a color, is kept as text.
+            return self._print(code, visible=False)
+        self._back = True
+        return ""
+
+    def _newline(self) -> str:
+        self._lines += 1
+        self._back = self._row < len(self._rows) - 1  # There is a row below, which the next text replaces.
+        if self._back:
+            self._row += 1
+            return ""
+        # Far more lines have ended since the cursor last moved up than the drawing has rows, so the drawing is over.
+        if self._lines > 2 * self._row:
+            return self.flush() + "\n"
+        # Scroll by one row, which makes the top row final.
+        self._rows.append("")
+        return self._rows.pop(0) + "\n"
+
+
+# Secrets
+
+MASK = "***"
+LEAST_SECRET_BYTES = 8  # A shorter value would also match ordinary words and numbers.
+
+_SECRET_NAME = re.compile(
+    r"(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|CREDENTIAL|AUTHORIZATION|CONN(ECTION)?_?STR|WEBHOOK"
+    r"|(^|_)(PAT|CREDS|DSN|JWT)(_|$)|(^|_)(PASS|AUTH|AUTH_CONFIG|COOKIE)$|SSHPASS$|_PWD$|^RAFTBOARD_LOGIN$"
+)
+_PUBLIC_NAME = re.compile(r"(?i)^(RAFTBOARD_KEY|GOOGLE_APPLICATION_CREDENTIALS|CREDENTIALS_DIRECTORY)$|_FILE$")
+# This finds a secret setting in a connection string or a URL's query. A value without quotes may end at a semicolon, or
+# earlier at a space or an &. Both readings are captured, and both are masked.
+_SECRET_SETTING = re.compile(
+    r"(?i)(?:password|pwd|accountkey|accesskey|api_?key|secret|token|\bsig) *= *"
+    r"""(?="([^"]*)"|'([^']*)'|\{([^}]*)\}|(([^;&\s"]*)[^;\n"]*))"""
+)
+_JSON_STRING = re.compile(r'"((?:[^"\\]|\\.)*)"(\s*:)?')  # A colon makes it the name of a field.
+_URL_PASSWORD = re.compile(r'://[^\s/:]*:([^\s/"]+)@')
+_COLOR = r"\x1b[\[(][0-?]*[@-~]"
+
+
+def secrets_in_environment() -> set[str]:
+    """Return the secrets in environment variables.
+
+    Each line of a value is a secret of its own too, because a job may log a private key line by line.
+    """
+    environ = os.environ.copy()
+    patterns = environ.get("RAFTBOARD_MASK", "").replace(",", " ").split()
+    named_by_user = re.compile("|".join(map(re.escape, patterns)).replace(r"\*", ".*"), re.IGNORECASE)
+    values: list[str] = []
+    for name, value in environ.items():
+        # A variable with a secret's name is masked whole. Any variable may also hold a password inside its text.
+        texts = [value]
+        if (_SECRET_NAME.search(name) and not _PUBLIC_NAME.search(name)) or named_by_user.fullmatch(name):
+            texts += _json_values(value)
+            values += texts
+        for text in texts:
+            values += _passwords_in(text)
+    parts = {part.strip() for value in values for part in (value, *value.splitlines())}
+    return {part for part in parts if len(part.encode(errors="replace")) >= LEAST_SECRET_BYTES}
+
+
+def _json_values(text: str) -> Iterator[str]:
+    """The string values of a JSON document, both as they are written and as a job would print them."""
+    if text.lstrip().startswith(("{", "[", '"')):
+        for written, colon in _JSON_STRING.findall(text):
+            if not colon:
+                yield written
+                with suppress(ValueError):
+                    yield json.loads(f'"{written}"')
+
+
+@lru_cache(maxsize=1024)  # Every attempt that logs asks for every variable.
+def _passwords_in(text: str) -> tuple[str, ...]:
+    found = _URL_PASSWORD.findall(text) + [form for forms in _SECRET_SETTING.findall(text) for form in forms]
+    return (*found, *map(unquote, found))
+
+
+def masked(text: str, secrets: Collection[str]) -> str:
+    """Replace each secret by MASK. All are located first, because replacing one would hide another that overlaps it."""
+    present = [re.escape(secret) for secret in secrets if secret and secret in text]
+    # Color codes may stand in the middle of a secret. Those who show the log drop them, which makes the secret whole.
+    if "\x1b" in text:
+        plain = re.sub(_COLOR, "", text)
+        present += [f"(?:{_COLOR})*".join(map(re.escape, secret)) for secret in secrets if secret and secret in plain]
+    parts, shown_from = [], 0
+    for start, end in sorted(found.span() for pattern in present for found in re.finditer(pattern, text)):
+        if start >= shown_from:
+            parts += [text[shown_from:start], MASK]
+        shown_from = max(shown_from, end)
+    return "".join(parts) + text[shown_from:]
+
+
+def settled(text: str, secrets: Collection[str]) -> int:
+    """Return how many characters at the start of a text can be masked and sent now.
+
+    The rest is held back, because it is a secret or may become one with the next write.
+    """
+    if text.endswith("\n"):
+        return len(text)
+    prefix_lengths = (n for secret in secrets for n in range(len(secret) + 1) if text.endswith(secret[:n]))
+    end = len(text) - max(prefix_lengths, default=0)
+    # If the cut would fall inside another secret, the two parts would be masked differently. Then nothing is sent yet.
+    return end if masked(text, secrets).startswith(masked(text[:end], secrets)) else 0

@@ -6,23 +6,23 @@ from contextlib import AbstractContextManager, closing
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
-from ._batchworker import BatchJob, BatchWorker, returned_for
-from ._block import AsyncBlock, Block
+from ._batches import BatchJob, BatchWorker, returned_for
 from ._board import AsyncBoard
 from ._causes import StopWork
+from ._claiming import AsyncBlock, Block, Grant
 from ._client import Client, not_constructed
 from ._disk import Hidden
 from ._engine import BlockingRunner, Coro, drive
 from ._guesses import checking_arguments
-from ._job_stopping import JobThreads
-from ._lease import AsyncLease, AsyncLock, Grant, ItemGrant, PathGrant
+from ._lease import AsyncLease, ItemGrant
+from ._locks import AsyncLock, PathGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event
-from ._step_running import Args, run_step
+from ._steps import Args, run_step
+from ._stopping import JobThreads
 from ._summary import WorkSummary
 from ._watch import AsyncWatch
-from ._work_options import Flag, WorkOptions
-from ._worker import Worker
+from ._worker import Flag, Worker, WorkOptions
 
 P = ParamSpec("P")
 T = TypeVar("T")

@@ -7,24 +7,23 @@ from ._agents import AgentCalls
 from ._attachments import AttachmentCalls
 from ._batches import BatchCalls
 from ._client import not_constructed
-from ._deleting import DeleteCalls
 from ._deliberation import DeliberationCalls
+from ._errors import refused
 from ._guesses import checking_all_arguments
 from ._inbox import InboxCalls
-from ._keys import KeyCalls
+from ._keys import DeleteCalls, KeyCalls
 from ._locks import LockCalls
 from ._logs import LogCalls
 from ._phases import PhaseCalls
 from ._posting import PostCalls
 from ._records import Object, encode
-from ._refusals import refused
 from ._request import Request
 from ._results import ResultCalls
 from ._rules import RuleCalls
 from ._steering import SteeringCalls
 from ._trace import TraceCalls
 from ._triggers import TriggerCalls
-from ._wait_calls import JobWaitCalls
+from ._waits import JobWaitCalls
 from ._watch import AsyncWatch
 
 

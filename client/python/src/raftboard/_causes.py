@@ -14,9 +14,13 @@ import threading
 import time
 import traceback
 from concurrent import futures
+from contextlib import suppress
 from itertools import dropwhile, pairwise
+from pathlib import Path
+from types import TracebackType
 
-from ._disk_names import UnfitName
+from ._config import setting
+from ._disk import UnfitName
 from ._errors import Error
 
 MAX_RETRY_AFTER = 24 * 3600
@@ -254,3 +258,29 @@ def _from_signal_handler(cause: BaseException) -> bool:
         if any(argument is caller for argument in arguments):
             return True
     return False
+
+
+# Permanent in a program that a worker has started
+
+PERMANENT_MARKER = "died-of-permanent"  # As in cmd/raftboard/internal/job/stepdir.go.
+
+
+def mark_uncaught_permanent() -> None:
+    """Wrap `sys.excepthook` if this process runs in a job. The earlier hook still prints the traceback.
+
+    The hook tells `raftboard work` or `run` that a program which it has started has died of Permanent. That command
+    sees only an exit status, so it would try the item again. The program leaves a file for it, and does not park the
+    item itself, because the job may still recover, as `python first.py || python fallback.py` does.
+    """
+    job_directory = Path(setting(None, "IN")).parent
+    if not job_directory.name.startswith("raftboard-files-"):
+        return
+    earlier_hook = sys.excepthook
+
+    def hook(kind: type[BaseException], error: BaseException, traceback: TracebackType | None) -> None:
+        if isinstance(error, Permanent):
+            with suppress(OSError):  # Without the file, the item only uses its other attempts before it is parked.
+                (job_directory / PERMANENT_MARKER).touch()
+        earlier_hook(kind, error, traceback)
+
+    sys.excepthook = hook

@@ -1,6 +1,6 @@
-"""Gets leases and gives them back.
+"""Gets leases and gives them back, and makes the `with` blocks in which callers hold them.
 
-This runs on the engine, the client's background thread, where a caller's cancellation cannot cut it short.
+A Claim runs on the engine, the client's background thread, where a caller's cancellation cannot cut it short.
 
 A *loop* is one client's session on the board. Every lease and every waiting claim belongs to a loop, and ends when that
 loop is closed. A *slot* is one of a worker's parallel places for a job, and has a loop of its own.
@@ -9,21 +9,28 @@ loop is closed. A *slot* is one of a worker's parallel places for a job, and has
 import asyncio
 import math
 import secrets
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
-from dataclasses import replace
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager, suppress
+from dataclasses import dataclass, replace
+from functools import wraps
+from typing import Any, Generic, ParamSpec, TypeVar
 
-from ._additions import BoardAdditions
 from ._causes import is_clean_exit, is_interruption, is_suspension, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
-from ._holding import Hold, failure_reason, is_posted, retry_delay, with_reason
-from ._postponing import release_for
+from ._guesses import Guiding
+from ._holding import BoardAdditions, Hold, failure_reason, is_posted, release_for, retry_delay, with_reason
+from ._job_context import holds_behind
 from ._presence import Slot
 from ._records import Object, millis
 from ._request import Request, get, post
 from ._session import Session
 from ._step_ending import ending_steps
+
+P = ParamSpec("P")
+T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
+
 
 MAX_WAIT = 600.0  # The longest wait in one request.
 CLEANUP_TIME = 60.0
@@ -404,3 +411,202 @@ class BorrowedClaim(Claim):
             return await super()._settle(cause)
         for hold in self.holds:
             await hold.stop()
+
+
+# What `claim` and `lock` give to the caller
+
+
+class Grant(Guiding):
+    """A lease or a lock that was granted."""
+
+    def __init__(self, answer: Object, hold: Hold) -> None:
+        self._answer, self._hold = answer, hold
+        self.key: str = answer.get("key", "")
+        self.generation: int = answer.get("generation", 0)
+        self.version: int = answer.get("version", 0)
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.key!r} generation={self.generation}>"
+
+    @property
+    def json(self) -> Object:
+        """All that the node sent."""
+        # The JSON has the lease's handle, with which another process could store steps. So from now on this client
+        # cannot assume that it knows all stored steps.
+        self._hold.steps.knows_all = False
+        return self._answer
+
+    @property
+    def _held(self) -> Hold:
+        if self._hold.session.engine is not engine():
+            raise RuntimeError("this lease belongs to the parent process: pass its handle to board.adopt")
+        return self._hold
+
+    @property
+    def lost(self) -> bool:
+        """Whether the board has ended the lease, its time limit is over, or no renewal succeeded in time."""
+        return self._held.loss() is not None or bool(self._held.gate.suspended_at)
+
+    def check(self) -> None:
+        """Raise LeaseLost if the lease is lost. This sends no request."""
+        self._held.gate.raise_if_suspended()
+        if loss := self._held.loss():
+            raise loss
+
+
+class AsyncGrant(Grant):
+    def __init__(self, answer: Object, hold: Hold, run: Runner) -> None:
+        super().__init__(answer, hold)
+        self._run = run
+
+    async def wait_lost(self, timeout: float | None = None) -> bool:
+        """Wait until the lease is lost or ended, or the time is up. Return whether it is lost."""
+
+        async def wait() -> None:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(timeout):
+                    await self._held.over.wait()
+
+        await self._run(wait())
+        return self.lost
+
+
+class Block(Guiding):
+    """The base of the blocking and the asyncio form, so that both give the same advice for a wrong attribute."""
+
+
+class AsyncBlock(Block, Generic[T]):
+    """The context manager that `claim` and `lock` return.
+
+    It claims nothing until a `with` statement enters it. So it is a mistake to test its truth or never to enter it, and
+    it reports both.
+    """
+
+    _unused = False  # The default for `__del__`, in case wrong arguments end the constructor early.
+
+    def __init__(self, generator: Callable[[], AsyncIterator[T]], name: str) -> None:
+        self._manager, self._name = asynccontextmanager(generator)(), name
+        self._unused = True
+
+    def __del__(self) -> None:
+        if self._unused:
+            log.warning("%s(...) took nothing, because it was never entered: use it in a `with` statement", self._name)
+
+    async def __aenter__(self) -> T:
+        self._unused = False
+        return await self._manager.__aenter__()
+
+    async def __aexit__(self, *exception: Any) -> bool | None:
+        return await self._manager.__aexit__(*exception)
+
+    def __call__(self, function: F) -> F:
+        """Decorate a coroutine function, as the managers of contextlib do."""
+        self._unused = False
+        return self._manager(function)
+
+    def __bool__(self) -> bool:
+        raise self.untestable("async with")
+
+    def untestable(self, statement: str) -> TypeError:
+        """Make the error for a test of the block's truth. `statement` is "with" or "async with"."""
+        self._unused = False
+        call = f"{self._name}(...)"
+        return TypeError(
+            f"{call} takes nothing until it is entered: write `{statement} ….{call}:`, and catch raftboard.NotGranted"
+        )
+
+
+def _blocks(generator: Callable[P, AsyncIterator[T]], name: str) -> Callable[P, AsyncBlock[T]]:
+    @wraps(generator)
+    def make(*args: P.args, **kwargs: P.kwargs) -> AsyncBlock[T]:
+        return AsyncBlock(lambda: generator(*args, **kwargs), name)
+
+    return make
+
+
+def claim_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
+    """Like `asynccontextmanager`, but a test of the block's truth raises."""
+    return _blocks(generator, generator.__name__)
+
+
+def lock_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
+    """Like `claim_block`, for a function that users know as `lock`."""
+    return _blocks(generator, "lock")
+
+
+# A job as an agent
+
+
+@dataclass
+class _AgentInLoop:
+    """Makes a worker's job an agent of its own, with its own locks, inbox and views of shared files.
+
+    The job acts in the loop that holds its items, so the board binds its locks and messages to those items. A loop is
+    opened under a random name, its *nonce*, and a request chooses the loop by sending that nonce as its agent's name.
+    Once a job has acted in a loop, the worker closes the loop and opens a new one for the next job.
+    """
+
+    claim: Claim
+    began_rev: int  # The newest revision that the client had seen when the job began.
+    # The job has seen the news up to this revision. The client keeps it, since the board keeps only one for each name.
+    news_rev: int = 0
+
+    async def news_position(self) -> int:
+        """Return the revision after which news is fresh for this job.
+
+        At first that is the board's position for the name, but no later than the job's start. Another job with the
+        same name may have advanced the board's position since then.
+        """
+        return self.news_rev or min(self.began_rev, int((await self.claim.session.send(get("news")))["after_rev"]))
+
+    async def send(self, request: Request) -> Object:
+        self.claim.was_agent = True
+        for hold in self.claim.holds:
+            # A tool can end the item, so a step can no longer skip the read which checks that the lease holds.
+            hold.steps.knows_all = False
+        # A view tells the jobs of one name apart only by the id of their loop.
+        query = {"loop": self.claim._slot_loop} if request.path == "tools/bb_view" else {}
+        request = replace(request, job_agent=self.claim.nonce, query=query)
+        send = self.claim.session.send
+        if not request.path.startswith("tools/"):
+            return await send(request)
+        # A tool's answer includes the news after news_rev, and says up to which revision that news goes.
+        answer: Object = {}
+        try:
+            answer = await send(replace(request, query=query | {"news_rev": await self.news_position()}))
+            return answer
+        except Error as error:
+            answer = error.json  # A tool's refusal has news too.
+            raise
+        finally:
+            self.news_rev = max(self.news_rev, answer.get("news_rev", 0))
+
+
+@contextmanager
+def as_agent(claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
+    """Give the leases an agent while their job runs.
+
+    If the client was given an `agent` or a `parent_agent`, the job's calls are still made as that agent, unless they
+    are passed the lease.
+    """
+    session = claim.session
+    shared = session.config.agent or session.config.parent_agent
+    agent = _AgentInLoop(claim, session._rev)
+    for hold in holds:
+        hold.agent, hold.separate = agent, not shared
+    try:
+        yield
+    finally:
+        for hold in holds:
+            hold.agent = None  # A task that outlives the job must not act as the slot's next one.
+
+
+def separate_job(session: Session) -> Hold | None:
+    """Return the lease of the job that the caller runs in, if that job is an agent of its own."""
+    for hold in holds_behind():
+        if hold.session is session and hold.slot is not None:
+            has_job_ended = hold.separate and not hold.agent
+            if has_job_ended and hold.halt() and (loss := hold.loss()):
+                raise loss  # The job was halted and did not stop, so the worker has left this thread behind.
+            return hold if hold.agent and hold.separate else None
+    return None

@@ -5,20 +5,16 @@ from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from typing import Self
 
-from ._access import find_access, read_given
-from ._config import Config, File, default_timeout, setting, stated_name
+from ._config import Config, File, default_timeout, find_access, read_given, setting, stated_name, system_user
+from ._credentials import cluster_of
 from ._disk import Attach, Hidden
 from ._engine import Engine, Runner, engine
-from ._errors import Refused
+from ._errors import Refused, checked, for_caller
 from ._guesses import Guiding
-from ._profile_pin import cluster_of
 from ._records import Object, Result
-from ._refusals import checked
 from ._request import Request
 from ._session import Session
-from ._snippets import for_caller
 from ._transfer import Progress, Transfer, references
-from ._user_name import system_user
 
 
 def not_constructed(kind: str, function: str) -> TypeError:

@@ -19,13 +19,23 @@ from langgraph.types import Command
 
 from . import AsyncBoard, Board
 from ._engine import BlockingRunner, Coro, Runner, T, drive
-from ._graph_answers import forget_answers, note_answers
-from ._graph_inputs import fingerprint
-from ._graph_records import Memory, digest, retried
-from ._graph_schemas import KnownGraphs
-from ._graph_storage import Changed, Keys, Row, Steps, checked_prefix
-from ._graph_threads import Thread, checkpoints, position, position_of
-from ._graph_values import Values
+from ._graph_storage import (
+    Changed,
+    Keys,
+    Memory,
+    Row,
+    Steps,
+    Thread,
+    checked_prefix,
+    checkpoints,
+    digest,
+    forget_answers,
+    note_answers,
+    position,
+    position_of,
+    retried,
+)
+from ._graph_values import KnownGraphs, Values, fingerprint
 from ._holding import Hold
 from ._job_context import current_hold
 from ._records import Object

@@ -1,21 +1,28 @@
-"""Converts between LangGraph's msgpack and JSON.
+"""Converts the values of a LangGraph graph between its msgpack and JSON.
 
-As JSON, a checkpoint can be read by the nodes' hooks, and every class in it is checked against the allowed ones.
+As JSON, a checkpoint can be read by the nodes' hooks, and every class in it is checked against the allowed ones. Those
+include the classes that the graph's schemas name, which come from the program and never from a stored checkpoint.
 """
 
 import math
 import sys
 import threading
+import traceback
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import is_dataclass
+from enum import Enum
 from functools import partial
-from typing import Any, NamedTuple, TypeGuard, get_args
+from typing import Any, NamedTuple, TypeGuard, get_args, get_origin, get_type_hints
+from weakref import WeakSet
 
 import ormsgpack
 from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
+from langgraph.pregel import Pregel
 
-from ._differences import SECRET_ADVICE, Difference, differences, fields_of, is_secret
-from ._model_answers import is_answer_class
+from ._graph_storage import digest
+from ._records import encode
+from ._values import SECRET_ADVICE, Difference, differences, fields_of, is_answer_class, is_secret
 
 # These are the codes of LangGraph's extension types in msgpack. All types but an array and a snapshot name a class:
 # their content is [module, class, data], and a method call has the method's name as a fourth member.
@@ -200,3 +207,112 @@ def _advice_for(module: str, name: str) -> str:
     if isinstance(kind, type) and is_secret(kind):
         return SECRET_ADVICE
     return "define it at the top of a module, and name it in the state's schema or in RaftboardSaver(types=)"
+
+
+# The classes in a graph's schemas
+
+
+class KnownGraphs:
+    """The graphs that have used one saver. Any thread may use it."""
+
+    def __init__(self) -> None:
+        self._graphs: WeakSet[Any] = WeakSet()
+        self._lock = threading.Lock()
+
+    def add(self, graph: object) -> None:
+        if isinstance(graph, Pregel):
+            with self._lock:
+                self._graphs.add(graph)
+
+    def add_callers(self) -> None:
+        """Add the graphs whose methods have led to this call.
+
+        LangGraph does not tell a saver which graph it serves. But each method of a graph that uses checkpoints begins
+        by reading one, and does so from its own thread and task.
+        """
+        for frame, _ in traceback.walk_stack(sys._getframe()):
+            if frame.f_globals.get("__name__") == Pregel.__module__:
+                self.add(frame.f_locals.get("self"))
+
+    def classes(self) -> set[type]:
+        """Return the classes in the graphs' schemas."""
+        with self._lock:
+            graphs = list(self._graphs)
+        return _classes_in([hint for graph in graphs for hint in _hints_of_graph(graph)])
+
+
+def _classes_in(hints: list[Any]) -> set[type]:
+    seen: dict[int, Any] = {}  # A hint need not be hashable.
+    while hints:
+        if id(hint := hints.pop()) not in seen:
+            seen[id(hint)] = hint
+            hints += _hints_inside(hint)
+    return {hint for hint in seen.values() if _is_data_class(hint) and _can_be_found(hint)}
+
+
+def _hints_of_graph(graph: Any) -> Iterator[Any]:
+    yield from getattr(getattr(graph, "builder", None), "schemas", ())
+    for channel in graph.channels.values():
+        yield getattr(channel, "ValueType", None)
+    for node in graph.nodes.values():
+        for subgraph in node.subgraphs:
+            if isinstance(subgraph, Pregel):
+                yield from _hints_of_graph(subgraph)
+
+
+def _hints_inside(hint: Any) -> list[Any]:
+    if origin := get_origin(hint):
+        return [origin, *get_args(hint)]
+    if isinstance(hint, Enum):  # It is the value of a Literal.
+        return [type(hint)]
+    if not isinstance(hint, type):  # A NewType and a `type` statement stand for another hint.
+        return [getattr(hint, "__supertype__", None), getattr(hint, "__value__", None)]
+    if hasattr(hint, "model_fields"):
+        return [field.annotation for field in hint.model_fields.values()]
+    if not (_is_data_class(hint) or issubclass(hint, dict)):
+        return []
+    try:
+        return list(get_type_hints(hint).values())
+    # An annotation refers to a class that only a type checker can see. Such a class is not found here, so the saver
+    # refuses to store it unless the program lists it in `types`.
+    except NameError:
+        return list(hint.__annotations__.values())
+
+
+def _is_data_class(hint: Any) -> bool:
+    """Whether a state may hold this class. A secret does not count, because LangGraph would store its text."""
+    if not isinstance(hint, type) or is_secret(hint):
+        return False
+    is_model_or_named_tuple = hasattr(hint, "model_fields") or hasattr(hint, "_fields")
+    return is_dataclass(hint) or issubclass(hint, Enum) or is_model_or_named_tuple
+
+
+def _can_be_found(kind: type) -> bool:
+    """Whether LangGraph can find the class again, which it looks up by its module and its name."""
+    return getattr(sys.modules.get(kind.__module__), kind.__name__, None) is kind
+
+
+# Fingerprints of inputs
+
+
+def fingerprint(tree: Any) -> str:
+    """Return the same text for equal inputs in every process. The `tree` is an input as the saver stores it.
+
+    This tells whether a thread is resumed with the same input with which it began.
+    """
+    return digest(_canonical(tree))
+
+
+def _canonical(tree: Any) -> Any:
+    # Remove what differs between equal inputs: the order of sets and keys, and the ids of messages.
+    # The saver stores a set under "$type", and a dict whose keys are not plain texts under "$pairs".
+    match tree:
+        case {"$type": [_, ["builtins", "set" | "frozenset", members]]} | {"$pairs": members}:
+            return {"$unordered": sorted(map(_canonical, members), key=encode)}
+        case {"id": _, **message} if "additional_kwargs" in message:  # LangGraph gives each message a random id.
+            return _canonical(message)
+        case dict():
+            return {key: _canonical(tree[key]) for key in sorted(tree)}
+        case list():
+            return [_canonical(each) for each in tree]
+    return tree

@@ -1,4 +1,4 @@
-"""Renews and ends a lease.
+"""Renews and ends a lease, and sends the requests that its holder makes under it.
 
 This runs on the engine, the client's background thread, where a caller's cancellation cannot cut it short.
 A *grant* is the board's answer to a successful claim, as JSON.
@@ -6,7 +6,8 @@ A *grant* is the board's answer to a successful claim, as JSON.
 
 import asyncio
 import math
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+import threading
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
 from dataclasses import replace
@@ -14,28 +15,39 @@ from functools import partial
 from typing import Protocol, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
-from ._additions import BoardAdditions
 from ._attempt_log import AttemptLog
-from ._causes import Permanent, StopWork, describe, ends_worker, is_recursion_limit, is_suspension, postponement
-from ._engine import in_thread, log, now
-from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable
+from ._causes import (
+    Permanent,
+    RetryAfter,
+    StopWork,
+    describe,
+    disk_limit_of,
+    ends_worker,
+    is_recursion_limit,
+    is_suspension,
+    pause_of,
+    postponement,
+    seconds_of,
+    why_postponed,
+)
+from ._counts import Totals
+from ._engine import backoff, in_thread, linger, log, now
+from ._errors import HALTS, Error, LeaseLost, NotDone, RateLimited, Unavailable, UnknownOutcome
 from ._kept import KeptOutput
-from ._last_reports import send_with_reports
-from ._lease_dir import remove_lease_dir
-from ._postponing import without_rejected_reason
 from ._records import Object, decode, encode, given, millis
 from ._request import Request, post
-from ._session import Session
-from ._step_ledger import StepLedger
-from ._wait_gate import WaitGate
-from ._workspace import Workspace
+from ._session import MAX_BODY_BYTES, Session
+from ._step_ledger import StepLedger, WaitGate
+from ._workspace import Workspace, remove_lease_dir
+
+Cause = TypeVar("Cause", bound=BaseException | None)
+
 
 REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 
 # These map an operation of a txn, and a cause that the board records, to the value of `Hold.ended`.
 TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
-Cause = TypeVar("Cause", bound=BaseException | None)
 
 
 def failure_reason(hold: "Hold", cause: str | BaseException) -> str:
@@ -94,7 +106,7 @@ def retry_delay(grant: Object) -> float:
 
 
 class JobAgent(Protocol):
-    """The agent as which a worker's job acts. It is implemented in _jobagent.py."""
+    """The agent as which a worker's job acts. It is implemented in _claiming.py."""
 
     news_rev: int
 
@@ -471,3 +483,187 @@ async def send_txn(session: Session, request: Request, ops: Sequence[Object]) ->
             hold.workspace.sent |= names_files
             await hold.stop(how)
     return answer
+
+
+# Requests that give an item back for later
+
+
+def release_later(
+    attempt_log: AttemptLog, delay: float | str | None, pause: float | str | None, reason: str
+) -> Request:
+    # `delay` holds back the item, and `pause` holds back the worker. The nodes read 0 as "not given", so 0 is sent as a
+    # small time instead.
+    return post(
+        f"claims/{attempt_log.handle}/release",
+        retry_after_ms=None if delay is None else millis(seconds_of(delay)) or 1,
+        pause_worker_ms=None if pause is None else millis(seconds_of(pause)) or 1000,
+        reason=attempt_log.line(reason) or None,
+        keeps_output=attempt_log.keeps_output or None,
+    )
+
+
+def release_for(attempt_log: AttemptLog, cause: BaseException, delay: float) -> Request:
+    if limit := disk_limit_of(cause):
+        path, reason = f"claims/{attempt_log.handle}/release", attempt_log.line(str(cause))
+        return post(path, retry_after_ms=millis(delay), disk_limit=limit, reason=reason)
+    pause = pause_of(cause)
+    # If the delay is just the worker's pause, the item itself is not delayed, so that other workers can take it.
+    return release_later(attempt_log, None if delay == pause else delay, pause, why_postponed(cause))
+
+
+def release_until_budget(attempt_log: AttemptLog) -> Request:
+    """Give back an item whose job would have to run again although its budget is spent.
+
+    The board has granted the item only so that this machine could store the output that an earlier attempt has kept.
+    """
+    reason = "its job has to run again, so it waits for its budget"
+    return post(f"claims/{attempt_log.handle}/release", retry_after_ms=1, needs_job=True, reason=reason)
+
+
+def without_rejected_reason(request: Request, refusal: Error) -> Request | None:
+    """If a hook may have rejected the reason of a release, return the release without it, which saves the attempt."""
+    if refusal.json.get("field") != "hook" or not request.path.endswith("/release"):
+        return None
+    body = decode(request.body)
+    return replace(request, body=encode(body)) if body.pop("reason", None) else None
+
+
+# Sending requests under a lease
+
+
+async def send_with_reports(
+    session: Session, request: Request, bodies: Sequence[tuple[AttemptLog, bytes]], join: Callable[[list[bytes]], bytes]
+) -> Object:
+    """Send a request that ends leases, with each attempt's last report in its part of the body, which saves a commit.
+
+    A report has an attempt's new output, progress and counts. `bodies` has a pair for each lease: the attempt's log,
+    and the JSON object that ends the lease. `join` makes the request's body from such objects. If a report does not get
+    through in this way, the session's reporter sends it later.
+    """
+    reports = session.reporter.last_reports(attempt_log for attempt_log, _ in bodies)
+    if not reports:
+        return await session.send(request)
+
+    def with_reports() -> bytes:
+        # Each report becomes the first member of its object, by replacing the object's opening brace.
+        starts = {report.attempt_log: b'{"report":%b,' % encode(report.json) for report in reports}
+        return join([starts.get(attempt_log, b"{") + one[1:] for attempt_log, one in bodies])
+
+    # The session calls this if a node or a proxy finds the body too large.
+    def without_reports() -> bytes:
+        reports.clear()
+        return request.body
+
+    if len(body := with_reports()) > MAX_BODY_BYTES:
+        return await session.send(request)
+    # An earlier report that is still on its way could overwrite the counts with older ones. So the new report of such
+    # an attempt does not count as delivered, and the reporter sends it once more.
+    in_doubt = {report.attempt_log.handle for report in reports if session.reporter.is_unanswered(report.attempt_log)}
+    answer = await session.send(replace(request, body=body, smaller=without_reports))
+    in_doubt |= {row.get("lease") for row in answer.get("results", ()) if row.get("outcome") != "ok"}
+    if answer["outcome"] == "ok" and not answer.get("replayed"):
+        session.reporter.delivered(report for report in reports if report.attempt_log.handle not in in_doubt)
+    return answer
+
+
+async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
+    """Keep trying until `loss` returns an error, because neither an outage nor a full board is a fault of the item."""
+    worker = hold.workspace.worker
+    failures = 0
+    while True:
+        try:
+            await hold.flush_additions()
+            return await hold.session.send(request)
+        except LeaseLost as error:
+            if not hold.ending:
+                await hold.refused(error)
+            raise
+        except Error as error:
+            full = error.code == "limit_board_bytes"
+            if not (full or isinstance(error, Unavailable | RateLimited)):
+                raise
+            if lost := loss():
+                raise lost from error
+            if worker and worker.stopping():
+                raise RetryAfter(0, "the worker stopped while a step waited for the board") from error
+            if worker and worker.until_empty and full:
+                raise StopWork(f"the board has no room for a step of {hold.name}: {error}") from error
+            key = request.key
+            if isinstance(error, UnknownOutcome):  # The repeat must have the idempotency key that was sent.
+                key = error.idempotency_key
+            elif full:  # The repeat gets a new key, since the old one could bring the same refusal back.
+                key = None
+            request = replace(request, key=key)
+            if not failures:
+                log.warning("a step of %s waits for the board: %s", hold.name, error)
+        await asyncio.sleep(backoff(failures))
+        failures += 1
+
+
+async def send_with_counts(hold: Hold, request: Request) -> Object:
+    """Send a request together with the attempt's unsent counts, so that no crash keeps a result and loses its cost."""
+    send = partial(send_patiently, hold, hold.final_loss)
+    if not (totals := hold.attempt_log.unsent_totals()):
+        return await send(request)
+    try:
+        # Merge the two JSON objects: drop the closing brace of the counts, and the opening one of the body.
+        return await send(replace(request, body=b"%b,%b" % (encode(totals.json())[:-1], request.body[1:])))
+    finally:
+        hold.attempt_log.resend_if_newer_than(totals)
+
+
+# Counts of a lease from another process
+
+
+class BoardAdditions:
+    """Sends the amounts of `lease.add` to the board as increments, and lets the board sum them up.
+
+    A lease that came from another process needs this. Other reports carry the attempt's totals, but the new holder does
+    not know what the earlier one has added.
+
+    Any thread may call `add`. The coroutines run on the engine, which is the client's background thread.
+    """
+
+    def __init__(self, session: Session, grant: Object) -> None:
+        self._session, self._grant = session, grant
+        self._lock = threading.RLock()  # A signal handler may add.
+        self._unsent = Totals()
+        self._sending = asyncio.Lock()
+        self._last_delivery: Future[None] | None = None
+
+    def add(self, amounts: Mapping[str, float]) -> None:
+        with self._lock:
+            has_delivery = bool(self._unsent.values)  # A delivery that has yet to begin takes these amounts too.
+            self._unsent = self._unsent.plus(amounts).checked()
+            if amounts and not has_delivery:
+                self._last_delivery = self._session.clean_up(self._deliver())
+
+    async def flush(self) -> None:
+        """Wait until the amounts so far have reached the board, so that it never has a result without its cost."""
+        if delivery := self._last_delivery:
+            await linger(delivery, self._session.config.timeout)
+            if not delivery.done():
+                message = f"what was added to the counts of {self._grant['key']} has not reached the board"
+                raise NotDone.make("unavailable", message, "check that the cluster is up")
+
+    async def _deliver(self) -> None:
+        async with self._sending:
+            with self._lock:
+                amounts, self._unsent = self._unsent.values, Totals()
+            try:
+                await self._send(amounts)
+            # The job does not fail for this, because its next attempt would only pay the same costs again.
+            except Error as error:
+                log.warning("the sums of %s lack %s, which the board refused: %s", self._grant["key"], amounts, error)
+
+    async def _send(self, amounts: Mapping[str, float]) -> None:
+        request, failures = post(f"claims/{self._grant['lease']}/add", counts=amounts), 0
+        while True:
+            try:
+                await self._session.send(request)
+                return
+            except (Unavailable, RateLimited) as error:
+                if isinstance(error, UnknownOutcome):
+                    request = replace(request, key=error.idempotency_key)
+            await asyncio.sleep(backoff(failures))
+            failures += 1

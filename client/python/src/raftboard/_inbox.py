@@ -5,15 +5,13 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Protocol, Self
 
+from ._claiming import Grant, separate_job
 from ._client import Client
 from ._config import setting
 from ._engine import log, now
-from ._errors import Error, RateLimited, Unavailable
+from ._errors import Error, RateLimited, Unavailable, refused
 from ._holding import JobAgent
-from ._jobagent import separate_job
-from ._lease import Grant
 from ._records import Object, Record, Result, millis
-from ._refusals import refused
 from ._request import Request, get, post
 from ._session import Session
 from ._watch import POLL_TIME

@@ -14,9 +14,9 @@ import tempfile
 from contextlib import suppress
 from pathlib import Path
 
+from ._config import own_uid
 from ._disk import COMPLETION
 from ._records import Object, encode
-from ._user_name import own_uid
 
 MAX_BYTES = 20 << 30
 MAX_OUTPUTS = 1000

@@ -1,24 +1,35 @@
-"""Reads and writes of keys."""
+"""Reads, writes and deletes keys."""
 
 import asyncio
 import inspect
 import operator
+from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager
+from contextvars import ContextVar
 from copy import deepcopy
 from dataclasses import replace
 from typing import Any, Literal
 
 from ._client import Client
 from ._disk import Attach, Hidden
-from ._engine import backoff, log
-from ._errors import Conflict, Error, NotFound
-from ._hints import delete_hint
+from ._engine import Engine, Runner, backoff, engine, log
+from ._errors import (
+    Conflict,
+    Error,
+    Gone,
+    NotFound,
+    RateLimited,
+    Refused,
+    Unavailable,
+    UnknownOutcome,
+    checked,
+    delete_hint,
+    refused,
+)
 from ._holding import send_txn
-from ._mutate_turns import taking_turns
-from ._nested import warn_of_nested_keys
-from ._patterns import may_overlap
+from ._patterns import may_overlap, warn_of_keys_below, warn_of_nested_keys
 from ._records import Entry, Object, Result, encode
-from ._refusals import checked, refused
 from ._request import Request, get, post
 from ._transfer import Progress
 
@@ -254,3 +265,161 @@ def _parts(value: Any) -> Iterator[Any]:
             members = list(each.values() if isinstance(each, dict) else each)
             pending += members
             yield from members
+
+
+# Deleting by pattern
+
+TXN_OPERATIONS = 64
+
+
+class DeleteCalls(Client):
+    async def delete_all(self, pattern: str) -> int:
+        """Delete the keys that `keys(pattern)` lists, each under its own rules, and return their number.
+
+        A key stays if it changes after it was listed, or if you may not delete it. The call then deletes the others,
+        and raises Refused. The error's `json` has the number of keys that were `deleted`.
+        Under `spared` it maps each key that stays to the reason.
+        """
+        if not pattern:  # A node lists all keys for an empty pattern.
+            raise ValueError("delete_all needs a key, or a pattern such as 'cache/**'")
+        # The caller may have meant f"cache/{name}" with an empty name, so this must not delete all keys below it.
+        if pattern.endswith("/"):
+            call = self._for_caller(f"`board.delete_all('{pattern}**')`")
+            raise ValueError(f"{pattern} ends in /, so nothing was deleted: for all keys below it, write {call}")
+        await self._run(warn_of_keys_below(self._session, pattern))
+        rows = self._rows(get("keys", pattern=pattern, limit=1000), "keys", "cursor", "cursor")
+        listed = [(row["key"], row["version"]) async for row in rows]
+        try:
+            spared = await self._delete_in_rounds(listed)
+        # The error may be NotDone, which says that nothing has changed. But earlier requests may have deleted keys.
+        except Unavailable as error:
+            message = f"some of the {len(listed)} keys may have been deleted. Then: {error.message}"
+            raise UnknownOutcome.make(error.code, message, "repeat the call to delete the rest") from error
+        deleted = len(listed) - len(spared)
+        if spared:
+            key = min(spared)
+            message = f"{deleted} of {len(listed)} keys were deleted; the first that stays is {key}: {spared[key]}"
+            hint = "error.json['spared'] has each key's reason: look at those keys before you repeat the call"
+            raise Refused.make("conflict", message, hint, deleted=deleted, spared=spared)
+        return deleted
+
+    async def _delete_in_rounds(self, listed: Sequence[tuple[str, int]]) -> dict[str, str]:
+        """Delete the keys, and return those that stay, with the reasons.
+
+        A prerequisite can be deleted only after the items that need it. So the keys that stay are tried again in
+        reverse order, until a round deletes nothing.
+        """
+        while True:
+            spared: dict[str, str] = {}
+            for start in range(0, len(listed), TXN_OPERATIONS):
+                spared |= await self._delete_listed(listed[start : start + TXN_OPERATIONS])
+            if len(spared) == len(listed):
+                return dict(sorted(spared.items()))
+            listed = [(key, version) for key, version in reversed(listed) if key in spared]
+
+    async def _delete_listed(self, listed: Sequence[tuple[str, int]]) -> dict[str, str]:
+        """Delete the keys in one transaction, and return those that stay, with the reasons.
+
+        A transaction is all or nothing, so after a refusal each half of the keys is tried on its own.
+        """
+        guards = [{"version": {"key": key, "version": version}} for key, version in listed]
+        ops = [{"delete": {"key": key, "if_version": version}} for key, version in listed]
+        try:
+            answer = await self._send(post("txn", guards=guards, ops=ops))
+        except (Unavailable, RateLimited, Gone):
+            raise
+        except Error as error:
+            if error.code == "unauthenticated":
+                raise
+            answer = error.json
+        if answer.get("outcome") == "ok":
+            return {}
+        if len(listed) == 1:
+            return {listed[0][0]: "it changed after it was listed" if "failed_guard" in answer else answer["message"]}
+        half = len(listed) // 2
+        return await self._delete_listed(listed[:half]) | await self._delete_listed(listed[half:])
+
+
+# Turns for `mutate`
+
+MAX_STANDSTILL = 10.0  # When a line has not moved for so long, all who wait in it go ahead.
+
+Place = tuple[Engine, str, str]  # The engine, the board and the key. A forked child has its own engine.
+
+_lines: dict[Place, "_Line"] = {}  # Only the engine, which runs the client's event loop, touches these.
+# The turns of the calls of `mutate` inside which the present code runs.
+_enclosing: ContextVar[tuple["_Turn", ...]] = ContextVar("raftboard_turns", default=())
+
+
+class _Line:
+    """The callers that wait for one key. The first has its turn."""
+
+    def __init__(self, place: Place) -> None:
+        self._place = place
+        self.turns: deque[_Turn] = deque()
+        self._timer = asyncio.get_running_loop().call_later(MAX_STANDSTILL, self.dissolve)
+
+    def note_progress(self) -> None:
+        self._timer.cancel()
+        self._timer = asyncio.get_running_loop().call_later(MAX_STANDSTILL, self.dissolve)
+
+    def dissolve(self) -> None:
+        """Let all callers go ahead at once."""
+        self._timer.cancel()
+        del _lines[self._place]
+        for turn in self.turns:
+            turn.begun.set()
+
+
+class _Turn:
+    def __init__(self, place: Place) -> None:
+        self.place = place
+        self.begun = asyncio.Event()
+        self.ended = False
+
+    def join(self) -> None:
+        if self.place not in _lines:
+            _lines[self.place] = _Line(self.place)
+            self.begun.set()
+        _lines[self.place].turns.append(self)
+
+    def leave(self, answered: bool) -> None:
+        # `answered` is False if the caller got no answer from the cluster. That does not count as progress of the line.
+        line = _lines.get(self.place)
+        if not line or self not in line.turns:
+            return
+        line.turns.remove(self)
+        if not line.turns:
+            return line.dissolve()
+        line.turns[0].begun.set()
+        had_its_turn = self.begun.is_set()
+        if answered and had_its_turn:
+            line.note_progress()
+
+
+@asynccontextmanager
+async def taking_turns(board: str, key: str, run: Runner) -> AsyncIterator[None]:
+    """Let the callers of `mutate` in one process take turns on a key.
+
+    Taking turns only avoids conflicts. The value stays right even without it, because each write states the version
+    that it replaces. So it is safe to let callers go out of turn.
+    """
+    turn, loop = _Turn((engine(), board, key)), engine().loop
+    enclosing = [outer for outer in _enclosing.get() if not outer.ended]
+    # This `mutate` is called from inside another one on the same key. If it took a turn, it would wait for its caller.
+    if any(outer.place == turn.place for outer in enclosing):
+        yield
+        return
+    _enclosing.set((*enclosing, turn))
+    answered = True
+    try:
+        loop.call_soon_threadsafe(turn.join)
+        await run(turn.begun.wait())
+        yield
+    except Unavailable:
+        # In an outage, the line must dissolve. Otherwise the callers would use up their timeouts one after another.
+        answered = False
+        raise
+    finally:
+        turn.ended = True
+        loop.call_soon_threadsafe(turn.leave, answered)

@@ -2,74 +2,33 @@
 
 import asyncio
 import logging
-import warnings
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import wait
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never, overload
 
-from ._awaiting import needing_await, refuse_unawaited
-from ._block import AsyncBlock, lock_block
+from ._attachments import excusing_full_disk, fetch_inputs, keeping_refused, store_outputs
 from ._causes import seconds_of
+from ._claiming import AsyncBlock, AsyncGrant, Grant
 from ._config import File
-from ._counting import ADD_EXAMPLE, add_amounts, set_totals
+from ._counts import Totals, checked_counts
 from ._disk import Attach, Hidden
-from ._engine import Runner, T, engine, log
-from ._errors import Gone
-from ._guesses import Guiding, explaining_arguments
-from ._holding import Hold, failure_request
-from ._jobfiles import excusing_full_disk, fetch_inputs, keeping_refused, store_outputs
-from ._lock_waiting import holding_lock
-from ._locking import ItemLockClaim, LockClaim
-from ._paths import Paths
-from ._postponing import release_later
+from ._engine import BlockingRunner, T, drive, log
+from ._errors import Gone, RateLimited, Unavailable, refused
+from ._guesses import explaining_arguments
+from ._holding import Hold, failure_request, release_later
+from ._job_context import place_of_caller
+from ._locks import AsyncLock, ItemLockClaim, Paths, hold_lock
 from ._records import Attempt, InputGaps, Need, Object, Result, Retried, gaps_in, given
-from ._refusals import refused
-from ._request import Request, post
-from ._step_ending import let_steps_finish
-from ._step_running import Args, run_step
+from ._request import Request, get, post
+from ._step_ending import let_steps_finish, needing_await, refuse_unawaited
+from ._steps import Args, run_step
 from ._transfer import Progress
 from ._wait_records import Keys, WaitResults
-from ._wait_running import noting_wait, run_sleep, run_wait
-
-
-class Grant(Guiding):
-    """A lease or a lock that was granted."""
-
-    def __init__(self, answer: Object, hold: Hold) -> None:
-        self._answer, self._hold = answer, hold
-        self.key: str = answer.get("key", "")
-        self.generation: int = answer.get("generation", 0)
-        self.version: int = answer.get("version", 0)
-
-    def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.key!r} generation={self.generation}>"
-
-    @property
-    def json(self) -> Object:
-        """All that the node sent."""
-        # The JSON has the lease's handle, with which another process could store steps. So from now on this client
-        # cannot assume that it knows all stored steps.
-        self._hold.steps.knows_all = False
-        return self._answer
-
-    @property
-    def _held(self) -> Hold:
-        if self._hold.session.engine is not engine():
-            raise RuntimeError("this lease belongs to the parent process: pass its handle to board.adopt")
-        return self._hold
-
-    @property
-    def lost(self) -> bool:
-        """Whether the board has ended the lease, its time limit is over, or no renewal succeeded in time."""
-        return self._held.loss() is not None or bool(self._held.gate.suspended_at)
-
-    def check(self) -> None:
-        """Raise LeaseLost if the lease is lost. This sends no request."""
-        self._held.gate.raise_if_suspended()
-        if loss := self._held.loss():
-            raise loss
+from ._waits import noting_wait, run_sleep, run_wait
 
 
 class ItemGrant(Grant):
@@ -212,50 +171,6 @@ class ItemGrant(Grant):
 
 def handle_of(lease: ItemGrant | str | None) -> str | None:
     return lease.handle if isinstance(lease, ItemGrant) else lease
-
-
-class AsyncGrant(Grant):
-    def __init__(self, answer: Object, hold: Hold, run: Runner) -> None:
-        super().__init__(answer, hold)
-        self._run = run
-
-    async def wait_lost(self, timeout: float | None = None) -> bool:
-        """Wait until the lease is lost or ended, or the time is up. Return whether it is lost."""
-
-        async def wait() -> None:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(timeout):
-                    await self._held.over.wait()
-
-        await self._run(wait())
-        return self.lost
-
-
-class PathGrant(Grant):
-    def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.paths!r} generation={self.generation}>"
-
-    @property
-    def paths(self) -> list[str]:
-        """The paths that were granted, as the board spells them."""
-        return [row["path"] for row in self.json["locks"]]
-
-
-class AsyncLock(PathGrant, AsyncGrant):
-    """A lock on paths, which is renewed in the background."""
-
-    async def heartbeat(self) -> Result:
-        """Renew the lock now, or raise LeaseLost. Call this before a step that you cannot undo."""
-        self.check()
-        return Result.parse(await self._run(self._held.renew()))
-
-
-@lock_block
-async def hold_lock(claim: LockClaim, wait: float | None, run: Runner) -> AsyncIterator[AsyncLock]:
-    async with holding_lock(claim, wait, run):
-        for warning in claim.answer.get("warnings", ()):
-            warnings.warn(warning, stacklevel=1)
-        yield AsyncLock(claim.answer, claim.holds[0], run)
 
 
 class AsyncLease(ItemGrant, AsyncGrant):
@@ -448,3 +363,111 @@ class AsyncLease(ItemGrant, AsyncGrant):
         if warning := result.json.get("warning"):
             log.warning("%s", warning)
         return result
+
+
+# `lease.add` and `lease.progress`
+
+ADD_EXAMPLE = "lease.add(usd=0.02)"
+BUDGET_PATIENCE = 2.0  # How long a job waits to hear which of its counts have a budget.
+BUDGET_PAUSE = 0.5  # How long it pauses before it asks again.
+
+
+def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
+    """Add to the attempt's totals.
+
+    Only a lease that came from another process has `hold.additions`. The processes then sum up their amounts in a
+    shared file of counts. If that cannot be used, each amount is sent to the board, which does the adding.
+    """
+    for name, amount in amounts.items():
+        if isinstance(amount, bool):
+            raise TypeError(f"the count {name} is {amount}: give a number, as in {ADD_EXAMPLE}")
+    numbers = checked_counts(amounts, ADD_EXAMPLE)
+    if not hold.additions:
+        hold.attempt_log.add(numbers)
+        hold.session.reporter.hurry()
+        return
+    if hold.attempt_log.shares_additions:
+        with suppress(OSError):  # The disk with the job's file of counts may be full.
+            hold.attempt_log.add(numbers)
+            return
+    hold.additions.add(numbers)
+
+
+def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None]) -> None:
+    """Do the work of `lease.progress`, and notice if the job sets a total where it should add to it."""
+    with hold.attempt_log.noting_refusal():
+        numbers = checked_counts(counts, "lease.progress(pages=3)")
+        _refuse_budgeted_totals(hold, numbers)
+        before = hold.attempt_log.totals()
+        hold.attempt_log.progress(text, numbers)
+    for name, total in numbers.items():
+        doubt = _doubt(hold, before, name, total)
+        topic = (set_totals, name)  # The function only serves as a tag that no other warning has.
+        if doubt and hold.steps.is_first_time(topic):
+            hold.warn(f"the count {name} {doubt}; to add the cost of one call, use lease.add({name}=AMOUNT)")
+
+
+def _refuse_budgeted_totals(hold: Hold, totals: Mapping[str, float]) -> None:
+    """Among steps, each total would replace the cost of the step before it. The money is spent, so it is added."""
+    if not totals or not (_is_in_step(hold) or hold.steps.resumed):
+        return
+    names = _budgeted_names(hold, totals)
+    if budgeted := {name: total for name, total in totals.items() if name.lower() in names}:
+        add_amounts(hold, budgeted)
+        name, total = next(iter(budgeted.items()))
+        rule = f"{name} has a budget, so a job cannot set its total inside a step or after a skipped one"
+        error = ValueError(f"{rule}; {total:.15g} was added to it instead: write lease.add({name}=AMOUNT)")
+        hold.unfit_values.append(error)  # Another attempt would pay again, and then meet the same error.
+        raise error
+
+
+def _budgeted_names(hold: Hold, totals: Mapping[str, float]) -> frozenset[str]:
+    """Ask the board once for each attempt.
+
+    An outage holds the job up only if one of the totals would replace another, because the first is charged the same
+    whether it is set or added.
+    """
+
+    async def ask() -> frozenset[str]:
+        async with asyncio.timeout(BUDGET_PATIENCE):
+            rules = (await hold.session.send(get("queues", pattern=hold.grant["key"])))["rules"]
+        budgets = (budget for rule in rules for kind in ("budgets", "shared_budgets") for budget in rule.get(kind, ()))
+        return frozenset(budget["name"].lower() for budget in budgets)  # A budget ignores letter case.
+
+    while hold.budgeted_names is None:
+        try:
+            hold.budgeted_names = drive(BlockingRunner()(ask()))
+        except (TimeoutError, Unavailable, RateLimited):
+            replaces = not totals.keys().isdisjoint(hold.attempt_log.totals().values)
+            if not replaces or hold.ended or hold.loss() or hold.halted.done():
+                return frozenset()
+            if hold.steps.is_first_time(_budgeted_names):
+                hold.warn("progress waits for the board, to learn which counts have a budget")
+            wait([hold.halted], BUDGET_PAUSE)
+    return hold.budgeted_names
+
+
+def _is_in_step(hold: Hold) -> bool:
+    return bool(place_of_caller().steps) or (hold.steps.has_checkpoints and _is_in_graph())
+
+
+def _doubt(hold: Hold, before: Totals, name: str, total: float) -> str:
+    """Say why setting this total is probably a mistake, or return ""."""
+    if name in before.rising:
+        return "was added to and is now set, but a count is the attempt's total"
+    if total < before.values.get(name, 0):
+        return f"fell from {before.values[name]:.15g} to {total:.15g}, but a count is the attempt's total"
+    if _is_in_step(hold):
+        return "was set inside a step, but a count is the total of the whole attempt, and a later one skips the step"
+    if hold.steps.resumed:
+        return "was set after a step was skipped, so it may include what an earlier attempt has reported"
+    return ""
+
+
+def _is_in_graph() -> bool:
+    """Whether a node of a LangGraph graph is the caller. This does not import LangGraph."""
+    module = sys.modules.get("langgraph.config")
+    try:
+        return bool(module and module.get_config())
+    except RuntimeError:
+        return False

@@ -4,14 +4,12 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Literal
 
-from ._block import claim_block
-from ._claiming import Claim
+from ._claiming import AsyncGrant, Claim, claim_block
 from ._client import Client
 from ._engine import now
+from ._errors import check_granted, checked, refused
 from ._holding import Hold
-from ._lease import AsyncGrant
 from ._records import AuditRecord, ConflictCheck, Object, Phase, PhaseConflict, Result, millis
-from ._refusals import check_granted, checked, refused
 from ._request import Request, get, post
 from ._session import Session
 from ._watch import POLL_TIME

@@ -16,11 +16,10 @@ from dataclasses import dataclass
 
 from ._engine import PARTING_TIME, log, now
 from ._errors import Error
-from ._paused_slots import PausedSlots
 from ._records import Object, given
 from ._request import Request, get, post
-from ._retrying import warn_of_held_back
 from ._session import Session
+from ._worker_log import PausedSlots, warn_of_held_back
 
 RENEW_EVERY = 10.0  # A third of the time for which a loop may be silent.
 DRAIN_POLL = 0.5

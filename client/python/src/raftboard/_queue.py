@@ -3,32 +3,29 @@
 import asyncio
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from pathlib import Path
 from typing import Any
 
-from ._backlog import Item, Posted, asking, item_json, prepare
-from ._backlog_check import check_backlog
-from ._block import claim_block
+from ._backlog import Item, Posted, asking, check_backlog, item_json, prepare
 from ._causes import StopWork, Suspended, SuspendedProgram
-from ._claiming import AdoptedClaim, BorrowedClaim, Claim, attempt_limit
+from ._claiming import AdoptedClaim, BorrowedClaim, Claim, attempt_limit, claim_block
 from ._client import Client
 from ._config import setting
 from ._disk import Attach, Hidden
 from ._engine import backoff, log, now
-from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome
-from ._inherited import inherited_grant
+from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, check_granted, refused
 from ._job_context import writes_under
-from ._job_posts import between_waits, child_members, lease_of_parent, send_in_turn, taking_name
-from ._job_stopping import run_until_halted
 from ._lease import AsyncLease, ItemGrant, handle_of
-from ._queue_names import pattern_in_key, queue_pattern
+from ._origin import inherited_depth
+from ._patterns import pattern_in_key, queue_pattern
+from ._posting import between_waits, child_members, lease_of_parent, send_in_turn, taking_name
 from ._records import Object, Result, Step, encode, given, millis
-from ._refusals import check_granted, refused
 from ._request import Request, get
 from ._rules import Counts
+from ._stopping import run_until_halted
 from ._summary import WorkSummary
 from ._transfer import Progress, Transfer, references
-from ._work_options import Flag, WorkOptions
-from ._worker import Worker
+from ._worker import Flag, Worker, WorkOptions
 
 
 class QueueCalls(Client):
@@ -369,3 +366,79 @@ class QueueCalls(Client):
             self._session.counted_empty.append(pattern)
             log.warning("no item matches %s, so all its counts are 0", pattern)
         return counts
+
+
+# The item that this process has inherited
+
+
+async def inherited_grant(client: Client, handle: str) -> Object:
+    """Find the item of the `raftboard work` or `run` that started this process.
+
+    This rebuilds the answer to the worker's claim from variables and reads. Claiming again could grant a new lease.
+    """
+    key = setting(None, "KEY")  # With None as the given value, `setting` reads the variable RAFTBOARD_KEY.
+    rows = (await client._send(get("claims", pattern=key, limit=1)))["claims"]
+    record = rows[0] if rows else {}  # Without a row the lease has ended, which the first heartbeat will report.
+    needs = setting(None, "NEEDS_FILE")
+    grant = {
+        "outcome": "ok",
+        "lease": handle,
+        "key": key,
+        "generation": int(setting(None, "GENERATION")),
+        "attempt": int(setting(None, "ATTEMPT")),
+        "depth": inherited_depth(),
+        "has_attachments": bool(setting(None, "IN") or record.get("has_attachments")),
+        "input_warnings": setting(None, "INPUT_WARNINGS").splitlines(),
+        "ttl_ms": record.get("ttl_ms", 0),
+        "previous": record.get("previous", []),
+        "needs": [_need(line) for line in Path(needs).read_text("utf-8").splitlines()] if needs else [],
+    }
+    if (slot := setting(None, "SLOT")).isdecimal():
+        grant["slot"] = int(slot)
+    if grant["input_warnings"] and record.get("posted"):
+        grant["input_gaps"] = (await client._send(get(f"keys/{key}"))).get("input_gaps")
+    if "retried" in record:
+        grant["retried"] = record["retried"]
+    # retry_for_ms tells the client whether the board chooses the pause after a failure. That matters only for an item
+    # that has failed before: after a first failure, the client and the board both choose 1 s.
+    if "retries" in record:
+        grant["retry_for_ms"] = await _retry_for_ms(client, record.get("running", {}).get("process", {}))
+    if record.get("posted"):
+        return grant | await _input(client, key)
+    return grant
+
+
+async def _retry_for_ms(client: Client, process: Object) -> int:
+    """Return the `--retry-for` of the worker in `process`, or 0.
+
+    The item's own record would not do, because it has the value of the worker that failed it last.
+    """
+    if "worker_id" not in process:
+        return 0
+    try:
+        answer = await client._send(get("workers", pattern=process.get("pattern"), window_ms=1000, limit=1000))
+    except Error:  # Only the length of a pause depends on it, and the first heartbeat reports an outage.
+        return 0
+    for worker in answer["workers"]:
+        for row in worker.get("processes", ()):
+            if row["process"].get("worker_id") == process["worker_id"]:
+                return int(row.get("retry_for_ms", 0))
+    return 0
+
+
+def _need(line: str) -> Object:
+    key, _, result_ref = line.partition("\t")
+    return {"key": key, "result_ref": result_ref}
+
+
+async def _input(client: Client, key: str) -> Object:
+    """Read the item's input, which is the newest version that no holder wrote. A holder's version has a generation."""
+    before = None
+    while True:
+        page = await client._send(get(f"history/{key}", before_version=before, limit=8))
+        for row in page["versions"]:
+            if "generation" not in row and "value" in row:
+                return {"input": row["value"]}
+            before = row["version"]
+        if not page["has_more"]:
+            return {"input_gone": True}

@@ -1,10 +1,12 @@
-"""Describes one HTTP request to a node. A Session sends it."""
+"""Describes one HTTP request to a node, which a Session sends, with its idempotency key and the form of its answer."""
 
+import re
+import secrets
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._records import Object, encode, given
+from ._records import Object, decode, encode, given
 
 
 @dataclass(frozen=True)
@@ -46,3 +48,48 @@ def get(path: str, /, **query: Any) -> Request:
 
 def post(path: str, /, **body: Any) -> Request:
     return Request("POST", path, encode(given(**body)))
+
+
+class Lane:
+    """A series of numbered idempotency keys, which make the retries of a write safe. One call at a time uses it.
+
+    The board remembers only the newest key of each lane, so any number of writes takes only one record there.
+    """
+
+    def __init__(self) -> None:
+        self.name = f"lane:{secrets.token_hex(12)}:"
+        self.counter = 0
+        self.crowded = False  # The board has many lanes, and has asked the client to free this one when it closes.
+        self.unanswered = False  # A request may still reach the board, which needs the lane's record to refuse it.
+
+    def next_key(self) -> str:
+        self.counter += 1
+        return f"{self.name}{self.counter:012x}"
+
+
+# The compact answer to a claim
+
+
+def announced_leases(start: bytes) -> Object | None:
+    """Return `leases` and `ttl_ms` from the start of an answer that is still arriving.
+
+    The header Raftboard-Lean-Grants asks for this compact answer to a claim. It begins with the handles of the leases,
+    so that the client can renew them while large inputs still arrive.
+    """
+    found = re.match(rb'\{"renew":(\{"leases":\[.*?\],"ttl_ms":\d+\})', start)
+    return decode(found[1]) if found else None
+
+
+def restore_values(answer: Object, body: bytes) -> None:
+    """Put back each `value` that the node has left out because it equals the `input`.
+
+    The body is decoded a second time for that, so that a job which changes its input does not change the value too.
+    """
+    if answer.pop("renew", None):
+        for grant, copy in zip(_grants(answer), _grants(decode(body)), strict=True):
+            if grant.pop("value_is_input", False):
+                grant["value"] = copy["input"]
+
+
+def _grants(answer: Object) -> list[Object]:
+    return [answer, answer.get("claim", {}), *answer.get("claims", ()), *answer.get("results", ())]

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple, Self
 
 from ._client import Client
 from ._engine import log
+from ._errors import refused
 from ._records import Object, Record, millis
-from ._refusals import refused
 from ._request import get, post
 
 _UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}

@@ -10,32 +10,35 @@ import os
 import secrets
 import ssl
 from collections import Counter, deque
+from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
 from dataclasses import replace
+from typing import Protocol
 from urllib.parse import quote, urlencode
+from weakref import WeakSet
 
-from ._attempt_log import AttemptLog
+from ._attempt_log import AttemptLog, Reporter
 from ._config import Config, check_header, read_token
-from ._connection import NotANode, Response
-from ._ended_leases import EndedLeases
+from ._credentials import NotPinned, ProfileTLS, check_cluster
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
-from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
-from ._hints import name_commands_for_room, python_hint
-from ._http import ClientRefused, Node
-from ._lanes import Lane
-from ._lean_grants import announced_leases, restore_values
+from ._errors import (
+    Error,
+    Gone,
+    NotDone,
+    NotFound,
+    UnknownOutcome,
+    for_caller,
+    name_commands_for_room,
+    python_hint,
+    refusal,
+)
+from ._http import ClientRefused, Node, NotANode, Response, Try, Window
 from ._members import Members
 from ._origin import item_behind, job_behind
-from ._profile_pin import check_cluster
 from ._proxy import has_no_route
 from ._records import Object, decode, encode, given
-from ._reporter import Reporter
-from ._request import Request, get, post
-from ._snippets import for_caller
-from ._tls import NotPinned, ProfileTLS
-from ._tries import Try
-from ._window import Window
+from ._request import Lane, Request, announced_leases, get, post, restore_values
 
 FIRST_TRY = 2.0  # The seconds that a try may go without progress. They double after each try that runs out of time.
 # The time that a try spends on a large transfer is excused: it does not count against the call's deadline. That holds
@@ -561,3 +564,58 @@ def _decode(response: Response) -> Object:
     # A proxy that answers 5xx may have passed the request on, and some answer 408 after they have.
     failure = NotANode if 300 <= response.status < 500 and response.status != 408 else ConnectionError
     raise failure(f"unexpected answer {response.status} {response.body[:100]!r}")
+
+
+# Leases that have ended
+
+ASK_EVERY = 1.0
+LEASES_PER_REQUEST = 4096
+
+
+class Watched(Protocol):
+    """A lease or lock that wants to hear of its end."""
+
+    grant: Object
+    over: asyncio.Event
+
+    async def notice(self, ending: Object) -> None: ...
+
+
+class EndedLeases:
+    """Asks the board every second which of a session's leases have ended, as long as the session holds any.
+
+    So the client learns between renewals that the board has cancelled an item, ended its attempt or taken a lock away.
+    It runs on the engine, which is the client's background thread.
+    """
+
+    def __init__(self, ask: Callable[[list[str]], Awaitable[Object]]) -> None:
+        self._ask = ask
+        self._holds: WeakSet[Watched] = WeakSet()
+        self._task: asyncio.Task[None] | None = None
+
+    def watch(self, hold: Watched) -> None:
+        self._holds.add(hold)
+        if not self._task or self._task.done():
+            self._task = asyncio.create_task(self._run())
+
+    async def _run(self) -> None:
+        while True:
+            await asyncio.sleep(ASK_EVERY)
+            held = [hold for hold in self._holds if not hold.over.is_set()]
+            if not held:
+                return
+            for start in range(0, len(held), LEASES_PER_REQUEST):
+                await self._check(held[start : start + LEASES_PER_REQUEST])
+
+    async def _check(self, held: list[Watched]) -> None:
+        holds: dict[str, list[Watched]] = {}
+        for hold in held:  # Nested locks of an item can have one handle.
+            holds.setdefault(hold.grant["lease"], []).append(hold)
+        try:
+            for row in (await self._ask(list(holds)))["ended"]:
+                for hold in holds[row["lease"]]:
+                    await hold.notice(row)
+        except Error:  # The leases' renewals report an outage or a refused credential.
+            pass
+        except Exception:
+            log.exception("looking for cancelled items failed unexpectedly, and is tried again")

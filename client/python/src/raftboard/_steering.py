@@ -8,9 +8,8 @@ from ._backlog import key_list
 from ._client import Client
 from ._disk import Attach, Hidden
 from ._engine import log
-from ._errors import Refused
+from ._errors import Refused, refused
 from ._records import Object, Record, encode, given, millis
-from ._refusals import refused
 from ._request import Request
 from ._transfer import Progress
 

@@ -1,18 +1,26 @@
-"""Lets running steps finish before a failed attempt ends, so that the next attempt does not pay for them again.
+"""Deals with the calls that a job leaves unfinished when it ends.
+
+Running steps may finish before a failed attempt ends, so that the next attempt does not pay for them again. An async
+job that has left out an `await` parks its item, because its result would lack what that call does.
 
 A step is a part of a job whose result the board stores. A Hold is the client's record of one lease, with its steps.
 """
 
 import asyncio
+import inspect
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
-from typing import Any
+from functools import wraps
+from typing import Any, ParamSpec, cast
 
-from ._awaiting import refuse_unawaited_at_end
 from ._causes import StopWork, is_interruption, is_stray_cancellation, is_suspension
-from ._engine import Runner, engine, first
+from ._engine import BlockingRunner, Coro, Runner, T, engine, first
 from ._holding import Hold
 from ._step_ledger import StepCall, enclosing_calls
+from ._waits import refuse_unfinished_waits
+
+P = ParamSpec("P")
+
 
 FINISHING_TIME = 60.0
 
@@ -110,3 +118,57 @@ def _cancel_orphans(hold: Hold) -> None:
         if call.orphan:
             with suppress(RuntimeError):  # Its event loop is closed.
                 call.orphan.get_loop().call_soon_threadsafe(call.orphan.cancel)
+
+
+# Calls that were not awaited
+
+
+def needing_await(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
+    """Make a lease's method record each call until it begins to run. The coroutine cannot, as it may never run."""
+
+    @wraps(method)
+    def call(*args: P.args, **options: P.kwargs) -> Coro[T]:
+        not_begun = cast(Any, args[0])._held.steps.not_begun
+
+        @wraps(method)  # Python's warning of a missing await quotes the name.
+        async def run() -> T:
+            not_begun.pop(running, None)
+            return await method(*args, **options)
+
+        running = run()
+        is_named_step = method.__name__ == "step" and len(args) > 1
+        not_begun[running] = f"the step {args[1]!r:.80}" if is_named_step else f"lease.{method.__name__}"
+        return running
+
+    return call
+
+
+def refuse_unawaited(hold: Hold) -> None:
+    """Make an attempt park its item if it is about to succeed without one of its calls. The caller raises the error."""
+    refuse_unfinished_waits(hold)
+    for call, name in hold.steps.not_begun.copy().items():
+        if inspect.getcoroutinestate(call) == inspect.CORO_CREATED:  # One that was cancelled in time is closed.
+            _refuse(hold, name)
+
+
+async def refuse_unawaited_at_end(holds: Sequence[Hold], run: Runner) -> None:
+    """Like `refuse_unawaited`, once the job has returned. It also finds a step in a task that has not run yet.
+
+    A step that is under way is no mistake, because it may have lost a race.
+    """
+    for hold in holds:
+        refuse_unawaited(hold)
+    if isinstance(run, BlockingRunner):
+        return
+    before = [hold.steps.entered for hold in holds]
+    await run.let_others_run()
+    for hold, entered in zip(holds, before, strict=True):
+        # After a failure, asyncio.gather leaves the other tasks running, which is not the job's mistake.
+        if hold.steps.entered > entered and not hold.steps.failures:
+            _refuse(hold, "a step")
+
+
+def _refuse(hold: Hold, name: str) -> None:
+    if not (hold.ended or hold.gate.suspended_at):
+        message = f"{name} had not begun when the job ended: write `await` before it, or await its task"
+        hold.steps.fatal = hold.steps.fatal or ValueError(message)

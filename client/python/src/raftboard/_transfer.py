@@ -14,8 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
-from ._disk import Attach, Found, Hidden, LocalFile, Outputs, check_names, find, has_content, make_room
-from ._disk_names import NameSet
+from ._disk import Attach, Found, Hidden, LocalFile, NameSet, Outputs, check_names, find, has_content, make_room
 from ._engine import Runner, backoff, now
 from ._errors import Error, NotFound
 from ._records import Attachment, Object, given

@@ -11,13 +11,15 @@ import concurrent.futures
 import threading
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from itertools import chain, count
-from typing import Any, Generic, TypeVar
+from numbers import Real
+from typing import Any, Generic, Protocol, Self, TypeVar
 
 from . import _kept
+from ._attachments import Outage, excusing_full_disk, find_kept_output, keeping_refused, store_failed, store_outputs
 from ._causes import (
     FILES_RETRY_AFTER,
     NoRoomOnDisk,
@@ -31,36 +33,83 @@ from ._causes import (
     lacks_store,
     postponement,
 )
-from ._claiming import MAX_WAIT, ChainedClaim, Claim, attempt_limit
+from ._claiming import MAX_WAIT, ChainedClaim, Claim, as_agent, attempt_limit
 from ._client import Client
-from ._disk import HiddenFiles
-from ._draining import draining_on_signals
+from ._disk import Hidden, HiddenFiles, check_hidden
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
-from ._failure_log import FailureLog
-from ._feeders import TriggerWait
-from ._filecache import FileCache
-from ._holding import Hold, warn_of_inputs, with_reason
-from ._idling import IdleWait
+from ._holding import Hold, release_for, release_until_budget, warn_of_inputs, with_reason
 from ._job_context import writes_under
-from ._job_stopping import GRACE
-from ._jobagent import as_agent
-from ._jobfiles import Outage, excusing_full_disk, find_kept_output, keeping_refused, store_failed, store_outputs
 from ._lease import AsyncLease
-from ._nested import warn_of_nested
-from ._patterns import may_overlap
-from ._postponing import release_for, release_until_budget
+from ._patterns import may_name_queue, may_overlap, queue_pattern, warn_of_nested
 from ._presence import Presence, Slot
-from ._queue_names import may_name_queue, queue_pattern
 from ._records import Object, given, millis
 from ._request import Request, get
-from ._retrying import outlook, tell_of_overdue, warn_of_hard_limits
 from ._rules import Queue, count_again_in
-from ._sigterm import before_sigterm
 from ._step_ending import ending_steps
+from ._stopping import GRACE, before_sigterm, draining_on_signals
 from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as, stranded_in, stuck_error
-from ._work_options import WorkOptions
-from ._workspace import WorkerFiles
+from ._triggers import TriggerWait
+from ._worker_log import FailureLog, IdleWait, outlook, tell_of_overdue, warn_of_hard_limits
+from ._workspace import FileCache, WorkerFiles
+
+C = TypeVar("C", bound=Claim)
+
+
+# Options
+
+MAX_RETRY_FOR = 86_400
+
+
+class Flag(Protocol):
+    """An Event of threading, asyncio or multiprocessing."""
+
+    def is_set(self) -> bool: ...
+
+
+@dataclass(frozen=True, kw_only=True)
+class WorkOptions:
+    """The options that `work` and `work_batch` share, on Board and on AsyncBoard. `AsyncBoard.work` explains each."""
+
+    concurrency: int
+    ttl: float | None
+    until_empty: bool
+    max_attempts: int | None
+    retry_for: float | None
+    retry_after: float | None
+    stop: Flag | None
+    drain_timeout: float | None
+    time_limit: float | None
+    keep_failed: bool
+    hidden: Hidden
+
+    @classmethod
+    def from_arguments(cls, arguments: Mapping[str, Any]) -> Self:
+        """Pick the options by name from the `locals()` of a method that has a parameter for each."""
+        return cls(**{field.name: arguments[field.name] for field in fields(cls)})
+
+    def check(self) -> None:
+        if self.concurrency < 1:
+            raise ValueError("concurrency must be 1 or more")
+        if not (self.drain_timeout or 0) >= 0:  # This also refuses NaN.
+            raise ValueError("drain_timeout must be 0 or more seconds")
+        check_hidden(self.hidden)
+        check_retry_for(self.retry_for, self.max_attempts, self.retry_after)
+
+
+def check_retry_for(seconds: float | None, max_attempts: int | None, retry_after: float | None) -> None:
+    if seconds is None:
+        return
+    is_number = isinstance(seconds, Real) and not isinstance(seconds, bool)
+    if not (is_number and 0 <= seconds <= MAX_RETRY_FOR):
+        raise ValueError(f"retry_for must be from 0 to {MAX_RETRY_FOR} seconds, as in retry_for=1800 for 30 minutes")
+    if seconds and max_attempts == 1:
+        raise ValueError("retry_for tries a failed item again, which max_attempts=1 forbids: leave out max_attempts")
+    if seconds and retry_after is not None:
+        raise ValueError("under retry_for the board chooses the pauses: leave out retry_after")
+
+
+# Workers
 
 STOP_POLL = 0.1
 MAX_SLOTS = 65_536  # The board can tell only this many slots of a worker apart.
@@ -68,8 +117,6 @@ DEFAULT_ATTEMPTS = 3
 # An item with files is postponed by this long while the cluster has no attachment store. That is long enough for the
 # other items to go first, and short enough not to hold up a worker that starts once there is a store.
 WITHOUT_STORE_DELAY = 10.0
-
-C = TypeVar("C", bound=Claim)
 
 
 def is_transient(error: Error) -> bool:

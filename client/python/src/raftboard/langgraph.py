@@ -9,23 +9,12 @@ from datetime import UTC, datetime
 from functools import cache
 from typing import Any
 
-from langgraph.store.base import (
-    BaseStore,
-    GetOp,
-    Item,
-    ListNamespacesOp,
-    Op,
-    PutOp,
-    Result,
-    SearchItem,
-    SearchOp,
-)
+from langgraph.store.base import BaseStore, GetOp, Item, ListNamespacesOp, Op, PutOp, Result, SearchItem, SearchOp
 
 from . import AsyncBoard, Board, Conflict, Entry, Error, NotFound
 from ._engine import BlockingRunner, Runner, drive, log
-from ._graph_records import digest
 from ._graph_saver import RaftboardSaver
-from ._graph_storage import checked_prefix
+from ._graph_storage import checked_prefix, digest
 from ._records import Object, encode
 from ._request import Request
 from ._search import MAX_HITS, MAX_QUERY_BYTES, Hits

@@ -1,31 +1,76 @@
-"""Runs one wait or sleep of a job.
+"""Runs the waits and sleeps of jobs, shows what jobs wait for, and answers those that wait for a person.
 
-If the wait is over, the call returns. Otherwise the board suspends the job: the attempt ends, and a later one goes on.
+If a wait is over, the call returns. Otherwise the board suspends the job: the attempt ends, and a later one goes on.
 A *hold* is this client's state for one lease. Its *gate* holds back new steps and posts while a wait is being sent.
 An error that is added to `hold.unfit_values` parks the item, because every attempt would meet it.
 """
 
 import asyncio
 import math
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from datetime import timedelta
 from functools import wraps
 from typing import Any, ParamSpec, cast
 
 from ._backlog import Posted
+from ._client import Client
 from ._config import setting
 from ._engine import PARTING_TIME, Coro, Runner, T, in_thread, log, now
-from ._errors import Error, LeaseLost
-from ._holding import Hold
+from ._errors import Error, LeaseLost, checked
+from ._holding import Hold, send_patiently, send_with_counts
 from ._job_context import place_of_caller
-from ._queue_names import queue_pattern
-from ._records import Object, millis
+from ._patterns import queue_pattern
+from ._records import Object, Result, encode, millis
 from ._request import Request, get, post
-from ._steps import send_patiently, send_with_counts
-from ._wait_records import Keys, WaitFailed, WaitResults, keys_in
+from ._wait_records import Awaited, Keys, Wait, WaitFailed, WaitResults, keys_in
 
 P = ParamSpec("P")
+
+
+class JobWaitCalls(Client):
+    async def waits(self, key: str) -> AsyncIterator[Wait]:
+        """Iterate over the waits and sleeps of an item, sorted by name. A done item has none."""
+        async for row in self._rows(get(f"waits/{key}"), "waits"):
+            yield Wait.parse(row)
+
+    async def awaited(self, key: str, name: str, *, values: bool = True) -> AsyncIterator[Awaited]:
+        """Iterate over the items of one wait of an item, sorted by key."""
+        async for row in self._rows(get(f"waits/{key}", name=name, values=values), "items"):
+            yield Awaited.parse(row)
+
+    async def children(self, key: str, *, values: bool = True) -> AsyncIterator[Awaited]:
+        """Iterate over what the job of an unfinished item has posted with `child=True`."""
+        async for row in self._rows(get(f"waits/{key}", children=True, values=values), "items"):
+            yield Awaited.parse(row)
+
+    async def asked(self, *, all: bool = False) -> AsyncIterator[Awaited]:
+        """Iterate over the questions that a job waits for. Each is an item whose `assignee` must answer its `input`.
+
+        `all` adds the other open questions, such as those whose job has timed out or is parked. They are `unawaited`.
+        """
+        async for row in self._rows(get("asked", all=all or None), "items"):
+            yield Awaited.parse(row)
+
+    async def answer(self, key: str | Awaited | Result, value: Any, *, idempotency_key: str | None = None) -> Result:
+        """Complete an item that is assigned to you, with `value` as its result. Any refusal raises an Error.
+
+        If `key` is what `asked` has returned, the answer is refused in case the question has changed since.
+        If the job that asked has ended, or is parked or past its timeout, a warning says so.
+        """
+        if not isinstance(key, str | Awaited | Result):
+            raise TypeError("answer takes the key of an item: answer a message with board.reply(number, text)")
+        if isinstance(key, Awaited):
+            key = key.input_ref or key.key
+        body = encode({"key": key if isinstance(key, str) else key.key, "value": value})
+        answer = await self._send(Request("POST", "items/answer", body, key=idempotency_key or None))
+        result = checked(answer, hint="board.asked() lists the items that wait for an answer")
+        if message := answer.get("message"):
+            log.warning("%s", message)
+        return result
+
+
+# Running a wait
 
 LOOK_EVERY = 0.01  # How often a wait checks whether the running steps and posts have finished.
 HOLD_BACK_TIME = 10.0  # A wait holds back new steps and posts only for so long, in case a running step needs them.
