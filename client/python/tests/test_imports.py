@@ -1,4 +1,4 @@
-"""The package's modules import each other in one direction only."""
+"""The package's modules import each other in one direction only, and keep the classes that users store."""
 
 import ast
 from graphlib import CycleError, TopologicalSorter
@@ -26,3 +26,28 @@ def test_no_modules_import_each_other_in_a_circle():
         TopologicalSorter(graph).prepare()
     except CycleError as error:
         pytest.fail(f"each of these modules imports the next: {' -> '.join(reversed(error.args[1]))}")
+
+
+@pytest.mark.parametrize(
+    ("module", "names"),
+    [
+        ("_backlog", "Item Posted"),
+        ("_deliberation", "Bid Bids DigestPlan Expert Standing Standings"),
+        ("_inbox", "Agent Message News Sent"),
+        ("_locks", "Unlocked"),
+        ("_logs", "Log LogPiece LoggedAttempt"),
+        ("_records", "Attachment Attempt AuditRecord ConflictCheck Entry Event InputGaps Invalidation ItemResult"),
+        ("_records", "Landing Mark Need PathLock Phase PhaseConflict Result Retried SharedFile Step"),
+        ("_results", "Removed"),
+        ("_rules", "Budget Rate Rule"),
+        ("_search", "Hit Hits"),
+        ("_steering", "Steered"),
+        ("_summary", "WorkSummary"),
+        ("_trace", "Citation Trace"),
+        ("_triggers", "Trigger TriggerChange"),
+        ("_wait_records", "Awaited Wait"),
+    ],
+)
+def test_records_stay_in_their_modules(module, names):
+    """A LangGraph checkpoint stores a record's class with its module, so it would not open after a move."""
+    assert {getattr(raftboard, name).__module__ for name in names.split()} == {f"raftboard.{module}"}
