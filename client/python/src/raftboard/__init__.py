@@ -1,4 +1,14 @@
-"""The client for raftboard. Start with `connect`, or with `connect_async` under asyncio."""
+"""The client for raftboard. Start with `connect`, or with `connect_async` under asyncio.
+
+>>> import raftboard
+>>> with raftboard.connect() as board:
+...     posted = board.post("claims/square-3", 3)
+...     summary = board.work("claims/square-*", lambda lease: lease.input**2, until_empty=True)
+...     board.result("claims/square-3")
+9
+
+In the examples of classes and methods, `board` is what `connect` returns. Under asyncio, await the same calls.
+"""
 
 import typing as _typing
 

@@ -166,6 +166,13 @@ class BatchCalls(QueueCalls):
     ) -> WorkSummary:
         """Like `work`, for a function that takes up to `size` leases and returns a result for each, in their order.
 
+        >>> def measure(leases):
+        ...     return [len(lease.input) for lease in leases]
+        >>> posted = board.post_all(raftboard.Item(f"claims/word-{word}", word) for word in ("log", "raft"))
+        >>> summary = board.work_batch("claims/word-*", measure, size=32, until_empty=True)
+        >>> [item.result for item in board.results("claims/word-*")]
+        [3, 4]
+
         The worker does not wait for a batch to fill, and a batch also ends once its inputs exceed 1 MiB.
 
         An exception in place of a result concerns that item alone, as in `finish_batch`. An exception that the

@@ -115,7 +115,18 @@ class Lock(PathGrant, _BlockingGrant):
 
 
 class Lease(ItemGrant, _BlockingGrant):
-    """A lease that is renewed in the background."""
+    """A lease that is renewed in the background.
+
+    A job gets one from `work`, and a `with` block from `claim`.
+
+    >>> def summarize(lease):
+    ...     lease.progress("reading", pages=1)
+    ...     return f"attempt {lease.attempt} at {lease.key} read {lease.input}"
+    >>> posted = board.post("claims/report", "report.pdf")
+    >>> summary = board.work("claims/report*", summarize, until_empty=True)
+    >>> board.result("claims/report")
+    'attempt 1 at claims/report read report.pdf'
+    """
 
     @overload
     def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: type[T]) -> T: ...
@@ -154,7 +165,18 @@ def _needs_own_thread(options: WorkOptions, interrupt: bool) -> bool:
 
 
 class Board(Client):
-    """A board, which `raftboard.connect()` makes. Threads may share one, and it keeps working in a forked child."""
+    """A board, which `raftboard.connect()` makes. Threads may share one, and it keeps working in a forked child.
+
+    It has keys (`set`, `get`, `append`), queues (`post`, `work`, `results`), locks (`lock`), messages (`send`,
+    `inbox`), `search`, `watch` and triggers (`add_trigger`).
+
+    >>> board = raftboard.connect()
+    >>> board.set("plan", ["read", "write"]).version
+    1
+    >>> board.get("plan").value
+    ['read', 'write']
+    >>> board.close()
+    """
 
     def __init__(self, *arguments: object, **options: object) -> None:
         raise not_constructed("Board", "connect")

@@ -47,7 +47,21 @@ class AsyncBoard(
     LockCalls,
     DeliberationCalls,
 ):
-    """A board for asyncio, which `raftboard.connect_async()` makes. Tasks and event loops may share one."""
+    """A board for asyncio, which `raftboard.connect_async()` makes. Tasks and event loops may share one.
+
+    The examples of its methods show the blocking Board. Here, use `await`, `async with` and `async for`:
+
+    >>> import asyncio
+    >>> async def square(lease):
+    ...     return lease.input**2
+    >>> async def main():
+    ...     async with raftboard.connect_async() as board:
+    ...         await board.post("claims/square-3", 3)
+    ...         await board.work("claims/square-*", square, until_empty=True)
+    ...         return [item.result async for item in board.results("claims/square-*")]
+    >>> asyncio.run(main())
+    [9]
+    """
 
     _is_async = True
 
@@ -92,6 +106,12 @@ class AsyncBoard(
         A name without * stands for that key and all keys below it.
         The watch resumes after a failure without a gap or a repeat, or raises Gone if the board has
         dropped its events. It ends once `timeout` seconds pass without an event.
+
+        >>> first = board.set("draft", "first")
+        >>> second = board.set("draft", "second", if_version=first.version)
+        >>> event = next(board.watch("draft", after_rev=first.rev))
+        >>> event.key, event.value
+        ('draft', 'second')
         """
         query = {"pattern": patterns, "kind": kinds, "to": to, "values": values}
         return AsyncWatch(self, query, {"after_rev": after_rev, "cursor": cursor}, timeout)

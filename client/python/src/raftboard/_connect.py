@@ -38,11 +38,25 @@ def connect(*args: Any, **options: Any) -> Board:
     """Return a board, as in `with raftboard.connect() as board:`.
 
     Every refusal raises, and the block of a lock or a claim runs only once that is granted.
+
+    >>> with raftboard.connect(name="ann") as board:
+    ...     written = board.set("draft", "hello")
+    ...     board.get("draft").author
+    'ann'
     """
     return _make(Board, "connect", args, options)
 
 
 @_with_parameters_of(Client)
 def connect_async(*args: Any, **options: Any) -> AsyncBoard:
-    """Like `connect`, for asyncio: `async with raftboard.connect_async() as board:`."""
+    """Like `connect`, for asyncio: `async with raftboard.connect_async() as board:`.
+
+    >>> import asyncio
+    >>> async def main():
+    ...     async with raftboard.connect_async() as board:
+    ...         await board.set("draft", "hello")
+    ...         return (await board.get("draft")).value
+    >>> asyncio.run(main())
+    'hello'
+    """
     return _make(AsyncBoard, "connect_async", args, options)

@@ -69,6 +69,21 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
 
     Concurrent jobs may share one saver and one graph. Start the graph with `run`, so that a later attempt resumes it.
     `types` lists the classes that a state may hold beside those of the graph's schema, messages, dates and the like.
+
+    >>> from typing import TypedDict
+    >>> from langgraph.graph import START, StateGraph
+    >>> from raftboard.langgraph import RaftboardSaver
+    >>> class State(TypedDict):
+    ...     text: str
+    >>> builder = StateGraph(State).add_node("shout", lambda state: {"text": state["text"].upper()})
+    >>> saver = RaftboardSaver(board)
+    >>> graph = builder.add_edge(START, "shout").compile(checkpointer=saver)
+    >>> def job(lease):
+    ...     return saver.run("main", graph, lease.input)
+    >>> posted = board.post("claims/graph", {"text": "raft"})
+    >>> summary = board.work("claims/graph*", job, until_empty=True)
+    >>> board.result("claims/graph")
+    {'text': 'RAFT'}
     """
 
     def __init__(self, board: Board | AsyncBoard, *, prefix: str | None = None, types: Iterable[type] = ()) -> None:

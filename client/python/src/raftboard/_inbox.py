@@ -134,6 +134,11 @@ class InboxCalls(Client):
 
         If the sender is a job, replies also reach later attempts at its item. The sender is a job if you pass `lease`,
         in a worker's job, and under `raftboard work`.
+
+        >>> with raftboard.connect(name="ann") as ann, raftboard.connect(name="ben") as ben:
+        ...     sent = ann.send("ben", "The parser is yours.")
+        ...     [(message.sender, message.text) for message in ben.inbox()]
+        [('ann', '@ben The parser is yours.')]
         """
         request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
         request = replace(request, query={"item": _job(self._session, lease).get("item")})

@@ -99,6 +99,15 @@ class KeyCalls(Client):
         With a lease's handle in `lease`, the write happens only while you hold that lease. With a handle in
         `for_claim`, the next holder of that item is told of this partial work. `attach` has paths of files and
         directories, or what `upload` has returned. See `upload` for `hidden` and `progress`.
+
+        >>> created = board.set("draft", "first")
+        >>> board.set("draft", "second", if_version=created.version).version
+        2
+        >>> try:
+        ...     board.set("draft", "third", if_version=created.version)
+        ... except raftboard.Conflict:
+        ...     board.get("draft").value
+        'second'
         """
         query = dict(
             if_version=if_version, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim
@@ -125,6 +134,11 @@ class KeyCalls(Client):
         """Add an item to a key. `attach`, `lease` and `for_claim` work as in `set`.
 
         With `unique`, nothing is added if the key has an equal item. The key must be in a unique namespace for that.
+
+        >>> for finding in "Two migrations deadlock.", "The index is missing.":
+        ...     written = board.append("findings/db", finding)
+        >>> [entry.value for entry in board.entries("findings/db")]
+        ['Two migrations deadlock.', 'The index is missing.']
         """
         if unique:
             await self._require_unique(key)
@@ -209,6 +223,10 @@ class KeyCalls(Client):
 
         `change` must return the whole new value. If it returns None, or changes its argument and returns only a part of
         that, nothing is written and this raises TypeError.
+
+        >>> written = board.mutate("draft", lambda lines: [*lines, "Raise the timeout."], default=[])
+        >>> board.get("draft").value
+        ['Raise the timeout.']
         """
         async with taking_turns(self._config.board, key, self._run):
             for conflicts in range(MUTATE_ATTEMPTS):

@@ -196,6 +196,17 @@ class AsyncLease(ItemGrant, AsyncGrant):
 
         An exception stores nothing. Storing waits through an outage, and for room on a full board. If a result
         is too large or is not JSON, and you do not catch that error, the item is parked.
+
+        >>> def essay(lease):
+        ...     lease.step("outline", print, "this runs once")
+        ...     if lease.attempt == 1:
+        ...         raise ConnectionError("the model is down")
+        ...     return lease.step("text", str.upper, lease.input)
+        >>> posted = board.post("claims/essay", "raft")
+        >>> summary = board.work("claims/essay*", essay, retry_after=0, until_empty=True)
+        this runs once
+        >>> board.result("claims/essay")
+        'RAFT'
         """
         return await run_step(self._held, self._run, name, function, args, returns)
 
@@ -223,6 +234,16 @@ class AsyncLease(ItemGrant, AsyncGrant):
         first result and returns only that, and it fails only if no item has one.
 
         Give each wait its own name. A wait inside a step, in a batch, or after writing output files parks the item.
+
+        >>> def add_up(lease):
+        ...     if isinstance(lease.input, int):
+        ...         return lease.input**2
+        ...     parts = [board.post(f"claims/sum-{n}", n, child=True) for n in lease.input]
+        ...     return sum(lease.wait_for("squares", parts).values())
+        >>> posted = board.post("claims/sum", [3, 4])
+        >>> summary = board.work("claims/sum*", add_up, until_empty=True)
+        >>> board.result("claims/sum")
+        25
         """
         return await run_wait(self._held, self._run, name, keys, timeout, partial, any)
 

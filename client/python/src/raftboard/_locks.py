@@ -580,6 +580,12 @@ class LockCalls(Client):
         Any two blocks exclude each other, even nested ones, so take all paths in one call. With a
         handle in `lease`, the lock is for that item: it ends with the lease at the latest, takes no
         `ttl`, may be nested, and does not keep out the commands that its block starts, such as a commit hook.
+
+        >>> with board.lock(["docs", "src/parser"], wait=30):
+        ...     [lock.path for lock in board.locks()]
+        ['docs', 'src/parser']
+        >>> list(board.locks())
+        []
         """
         claim: LockClaim
         if lease is None:

@@ -164,7 +164,15 @@ class PhaseCalls(Client):
 
     @claim_block
     async def lock_phase(self, phase: str, *, ttl: float | None = None) -> AsyncIterator[AsyncPhaseLock]:
-        """Hold a phase's lock for the length of a `with` block, or raise NotGranted."""
+        """Hold a phase's lock for the length of a `with` block, or raise NotGranted.
+
+        >>> defined = board.define_phase("design")
+        >>> with board.lock_phase("design") as lock:
+        ...     written = lock.write({"database": "postgres"})
+        ...     completed = lock.complete()
+        >>> board.read_phase("design").data
+        {'database': 'postgres'}
+        """
         claim = PhaseClaim(self._session, phase, ttl)
         async with claim.scope(self._run):
             await self._run(claim.acquire())

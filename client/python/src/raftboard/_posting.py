@@ -61,6 +61,12 @@ class PostCalls(ResultWaitCalls):
 
         The options are those of `post`. A job that runs again gets the same keys for the same values, and posts
         nothing twice, also from a ThreadPoolExecutor. In a batch, or in another thread or process, pass the `lease`.
+
+        >>> board.add_namespace("emails/**", "leased")
+        >>> key = board.post_to("emails", {"to": "ann"})
+        >>> summary = board.work("emails", lambda lease: f"sent to {lease.input['to']}", until_empty=True)
+        >>> board.result(key)
+        'sent to ann'
         """
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         item = replace(item, accept_gaps=accept_gaps)

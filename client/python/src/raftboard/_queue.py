@@ -63,6 +63,12 @@ class QueueCalls(Client):
 
         With `signal`, the item is done at once, with `value` as its result. A job gets it by waiting for the key with
         a timeout. The same signal again changes nothing.
+
+        >>> build = board.post("claims/build", {"branch": "main"})
+        >>> deploy = board.post("claims/deploy", {"to": "staging"}, needs=["claims/build"])
+        >>> counts = board.counts("claims/*")
+        >>> counts["ready"], counts["blocked"]
+        (1, 1)
         """
         item = Item(key, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         child = child or ask is not None
@@ -100,6 +106,10 @@ class QueueCalls(Client):
 
         If existing items have other values than those of the list, it raises Conflict after posting the rest.
         An error may leave earlier batches on the board. Post the same list again to add the rest.
+
+        >>> posted = board.post_all(raftboard.Item(f"claims/page-{n}", n) for n in range(100))
+        >>> board.counts("claims/page-*")["ready"]
+        100
         """
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
@@ -198,6 +208,12 @@ class QueueCalls(Client):
 
         RetryAfter delays the item without using an attempt, and passes on like any other exception.
         So does Suspended, if the block has to wait for other items or sleeps.
+
+        >>> posted = board.post("claims/square-3", 3)
+        >>> with board.claim(next="claims/square-*") as lease:
+        ...     completed = lease.complete(lease.input**2)
+        >>> board.result("claims/square-3")
+        9
         """
         if next:
             next = await self._run(queue_pattern(self._session, next))
@@ -287,6 +303,12 @@ class QueueCalls(Client):
         capture_output: bool = False,
     ) -> WorkSummary:
         """Claim items, and complete each with what `function` returns, or fail it with what it raises.
+
+        >>> posted = board.post_all(raftboard.Item(f"claims/square-{n}", n) for n in (2, 3))
+        >>> board.work("claims/square-*", lambda lease: lease.input**2, concurrency=2, until_empty=True).done
+        2
+        >>> {item.key: item.result for item in board.results("claims/square-*")}
+        {'claims/square-2': 4, 'claims/square-3': 9}
 
         A queue's name such as "emails" stands for the pattern "emails/**".
 

@@ -80,6 +80,10 @@ class SearchCalls(Client):
         With a `pattern`, only the matching keys are searched. `limit` is at most 1,000, and `offset` skips the best
         hits. Invalidated and superseded records come last. A snippet is another agent's text without any quoting, so
         give a model `view(about=text)` instead.
+
+        >>> written = board.append("findings/db", "Two migrations deadlock on the orders table.")
+        >>> [(hit.ref, hit.snippet) for hit in board.search("what deadlocks?")]
+        [('findings/db@1', 'Two migrations deadlock on the orders table.')]
         """
         if limit < 1:  # The nodes read 0 as "not given".
             raise ValueError("limit must be 1 or more")

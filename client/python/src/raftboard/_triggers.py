@@ -114,6 +114,12 @@ class TriggerCalls(Client):
         With `cron` or `every` in place of `on`, it is a schedule, which posts one item for each due time. `cron` is
         an expression such as "0 22 * * *" in the zone `tz`, by default UTC, and `every` is in whole seconds. The input
         has `due`, `missed` and your `value`. Adding it again keeps the zone, value and pause that you leave out.
+
+        >>> trigger = board.add_trigger("review", on="findings/*", post="claims/review-")
+        >>> written = board.append("findings/ui", "The logo is blurred.")
+        >>> with board.claim(next=trigger.items, wait=30) as lease:
+        ...     lease.input["value"]
+        'The logo is blurred.'
         """
         is_schedule = cron is not None or every is not None
         if on is None and not is_schedule:

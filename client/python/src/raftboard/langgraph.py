@@ -39,6 +39,13 @@ class LostUpdate(Error):
 class RaftboardStore(BaseStore):
     """Keeps items below `prefix`, which must be in a shared or owned namespace. See `setup`.
 
+    >>> from raftboard.langgraph import RaftboardStore
+    >>> store = RaftboardStore(board)
+    >>> store.setup()
+    >>> store.put(("users", "ann"), "drink", {"likes": "green tea"})
+    >>> [item.value for item in store.search(("users",), query="tea")]
+    [{'likes': 'green tea'}]
+
     The last write wins. With `strict`, a put or delete instead raises LostUpdate if the item has
     changed since this store object last read or wrote it.
 
