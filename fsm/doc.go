@@ -23,6 +23,7 @@
 //
 // An old log must replay as it ran, so a new rule applies only from the entry that raises the
 // cluster's feature level. An operation's descriptor in fsm/board says which level it needs.
+// Each package keeps the rules that only older levels have in its legacy.go, under names that say what they were.
 //
 // The files: fsm.go fits step to raft, decode.go reads its entries, step.go has the stages of a command
 // on a board, cluster.go those of a command of the cluster, snapshot.go the snapshot's form, snapshot_load.go loads one,

@@ -110,9 +110,9 @@ func writeView(w io.Writer, v *state.View) (err error) {
 	if err := f.frame(header); err != nil {
 		return err
 	}
-	export := v.Export
-	if v.Cluster().Level >= state.Level2 { // a node of level 1 knows no pages
-		export = func(each func(*boardpb.SnapshotRecord) error) error { return v.ExportPages(each, f.page) }
+	export := func(each func(*boardpb.SnapshotRecord) error) error { return v.ExportPages(each, f.page) }
+	if snapshotsHaveNoPages(v) {
+		export = v.Export
 	}
 	if err := export(func(r *boardpb.SnapshotRecord) error { return f.frame(r) }); err != nil {
 		return err

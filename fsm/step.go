@@ -48,7 +48,7 @@ func newMachine(s *state.State) *machine {
 // share each, a batch behind an election would look at thousands of leases before it is answered.
 func (m *machine) begin() {
 	m.room, m.scan = state.ExpiriesPerEntry, state.ClaimScan
-	m.state.Budget().Begin(m.state.AtLevel(state.Level4))
+	m.state.Budget().Begin(!entriesAreUnbounded(m.state))
 }
 
 // step applies one command; its answer is nil if nobody waits for it. An error is not a refusal: it says
@@ -60,7 +60,7 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 		}
 		return nil, fmt.Errorf("a command this binary (feature level %d) does not know: upgrade it", MaxLevel)
 	}
-	if level := c.GetLevel().GetLevel(); level > MaxLevel && m.state.AtLevel(state.Level2) && board.Permit(c) == nil {
+	if level := c.GetLevel().GetLevel(); level > MaxLevel && !refusesUnknownLevels(m.state) && board.Permit(c) == nil {
 		return nil, fmt.Errorf("the cluster rises to feature level %d, and this binary knows %d: upgrade it", level, MaxLevel)
 	}
 	m.state.SetTime(stamp.TMs, stamp.WallMs)
@@ -130,7 +130,7 @@ func (m *machine) heard() bool { return !m.alone || m.traced }
 // explain gives an answer its time and its words.
 func (m *machine) explain(r *boardpb.Result) {
 	r.TMs, r.WallMs = m.state.T(), m.state.Wall()
-	if r.Outcome == boardpb.Outcome_OUTCOME_HELD && m.state.AtLevel(state.Level2) {
+	if r.Outcome == boardpb.Outcome_OUTCOME_HELD && !heldAnswersOmitGrace(m.state) {
 		r.RetryAfterMs = state.GraceLeft(m.state.Cluster(), r.ExpiresTMs, r.TMs)
 	}
 	board.Explain(r)
@@ -161,7 +161,7 @@ func (m *machine) expire(c *boardpb.Command) {
 		}
 		due = m.expireOn(x, c.Board, due)
 		// Claims that wait are served first, so it may take several items until one is left for this claim.
-		for more := next != nil && s.AtLevel(state.Level2); more && s.AnyDue(); {
+		for more := next != nil && !claimsFreeItemsOnce(s); more && s.AnyDue(); {
 			x = s.BeginTxn(c.Board, nil)
 			more = board.FreeCandidateFor(x, next, leaseinfo.OnDiskOf(x, c.Loop, x.Claimant(state.Principal(c.Actor), c.TakesAttachments)))
 			m.expireOn(x, c.Board, nil)
@@ -403,7 +403,7 @@ func (m *machine) conclude(x *state.Txn, c *boardpb.Command, r *boardpb.Result, 
 
 // dispatch finds the package that has the operation's function, and runs it.
 func dispatch(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
-	if o := c.GetTxn(); o != nil && x.AtLevel(state.Level4) && board.ReadsStatuses(x) { // it must see what its earlier operations did
+	if o := c.GetTxn(); o != nil && !txnsAreUnboundedAnyway(x) && board.ReadsStatuses(x) { // it must see what its earlier operations did
 		x.Budget().Unbounded(func() { r = board.Txn(x, o, inTxn) })
 		return r
 	} else if o != nil {

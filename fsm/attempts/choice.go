@@ -73,7 +73,7 @@ func (c Choice) Granted(x *state.Txn, generation uint64) {
 	for _, s := range c.probes {
 		s = proto.CloneOf(s)
 		s.ProbeKey, s.ProbeGeneration = c.Key, generation
-		if !x.AtLevel(state.Level5) {
+		if judgesWholeWorkers(x) {
 			s.Probes++
 		}
 		x.PutFailureStreak(s)
@@ -83,7 +83,7 @@ func (c Choice) Granted(x *state.Txn, generation uint64) {
 // Choose decides the claim of the command's loop.
 func Choose(x *state.Txn, claim Claim) Choice {
 	loop := x.Loop(x.Command().Loop)
-	if !x.AtLevel(state.Level5) {
+	if judgesWholeWorkers(x) {
 		return chooseAtLevel4(x, loop, claim)
 	}
 	worker, slot := streaksOf(x, loop)
@@ -271,7 +271,7 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 		return w
 	}
 	now := c.Board.T()
-	if w := c.leavesToWorker(loop, l, last); w.Why != "" || !isTried(l) || !c.Board.AtLevel(state.Level5) {
+	if w := c.leavesToWorker(loop, l, last); w.Why != "" || !isTried(l) || judgesWholeWorkers(c.Board) {
 		return w
 	}
 	worker, slot := streaksOf(c.Board, loop)

@@ -7,7 +7,7 @@ import (
 )
 
 // An item that kills its worker also ends all other jobs of that process. All their items then count as crashed, and come back
-// together, so the bad item could use up the attempts of the others. From feature level 6 on, a worker therefore keeps two crashed
+// together, so the bad item could use up the attempts of the others. A worker therefore keeps two crashed
 // items apart if either is on its last attempt: one waits while the other runs.
 
 // childApartMs limits that wait for a child, which is an item that a job has posted, because the running item may be waiting for it.

@@ -54,7 +54,7 @@ func restsMs(b Board, s *boardpb.FailureStreak) int64 {
 
 // failsEverywhere tells whether a worker is failing as a whole, or on each of its slots.
 func failsEverywhere(b Board, worker *boardpb.Loop) bool {
-	if !b.AtLevel(state.Level5) {
+	if judgesWholeWorkers(b) {
 		return isSuspect(b.FailureStreak(worker))
 	}
 	if RetryForMs(worker) > 0 { // a worker with --retry-for has streaks only for its slots
@@ -268,7 +268,7 @@ type Health struct {
 func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
 	s := c.Board.FailureStreak(worker)
 	h := Health{Streak: s, Draining: s.GetHistory().GetDraining(), RestsMs: restsMs(c.Board, s)}
-	if !c.Board.AtLevel(state.Level5) {
+	if judgesWholeWorkers(c.Board) {
 		h.BacksOff, h.PauseMs = c.backOffAtLevel4(worker)
 		return h
 	}

@@ -1,4 +1,4 @@
-// Package attempts has the rules for what workers tell about their attempts, from feature level 4 on.
+// Package attempts has the rules for what workers tell about their attempts.
 //
 // It stores reports, and decides when a worker must leave an item to others or back off. The board makes these
 // decisions, and not each client, because only the board knows who else serves a queue and how they fare.
@@ -15,7 +15,7 @@
 //
 // A worker sends at most one bounded report a second for all its slots, and a short job's log comes with its completion.
 //
-// A worker with retry_for_ms follows another rule, from feature level 6 on: a failed item is tried again after pauses that
+// A worker with retry_for_ms follows another rule: a failed item is tried again after pauses that
 // double from 1 s to 5 minutes, and is parked once it has used its attempts and its pauses add up to that time.
 // retry_for_item.go has that rule. retry_for_slot.go slows down a slot that keeps failing, and retry_for_fleet.go moves a
 // retry to another slot. Those two decide only when and where an item runs, and none guesses whose fault a failure is.

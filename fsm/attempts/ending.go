@@ -18,7 +18,7 @@ type Ending struct {
 // reported nothing gets no log.
 func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 	completed := e.Cause == boardpb.EndedBy_ENDED_BY_COMPLETED
-	nothingToUpdate := completed && !x.HasAttemptRecords() && !x.AtLevel(state.Level5)
+	nothingToUpdate := completed && !x.HasAttemptRecords() && judgesWholeWorkers(x)
 	if nothingToUpdate || state.IsLock(l.Key) {
 		return
 	}
@@ -41,7 +41,7 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 		x.PutAttemptLog(log)
 	}
 	switch {
-	case !x.AtLevel(state.Level5):
+	case judgesWholeWorkers(x):
 		endAtLevel4(x, l, loop, e)
 	case RetryForMs(loop) > 0 && isLivingWorker(x, loop):
 		endWithRetryFor(x, l, loop, e)

@@ -11,7 +11,7 @@ import (
 // job, the item waits for a worker on that host, so that the job need not run again. That wait begins now, however long ago the
 // job ended. After a new note or input the kept output is of no use, so there is no wait.
 func RestartWaitForKeeper(x *state.Txn, l *boardpb.Lease, note string) {
-	if !x.AtLevel(state.Level6) || len(l.Previous) == 0 {
+	if retryLeavesKeeperWait(x) || len(l.Previous) == 0 {
 		return
 	}
 	last := l.Previous[0]

@@ -65,7 +65,7 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 
 // noteShared records in the log that a report links to, which may be of another loop, that it is also about the report's item.
 func noteShared(x *state.Txn, o *boardpb.AttemptReport) {
-	if o.SharesKey == "" || !x.AtLevel(state.Level7) {
+	if o.SharesKey == "" || linksLeaveSharedLog(x) {
 		return
 	}
 	l := x.Lease(o.SharesKey)
@@ -117,7 +117,7 @@ func addOutput(x *state.Txn, log *boardpb.AttemptLog, o *boardpb.AttemptReport) 
 			log.PrintedWallMs = max(log.PrintedWallMs, log.BeganWallMs, x.Wall()-o.QuietMs)
 		}
 	}
-	if len(o.Output) == 0 && o.QuietMs > 0 && x.AtLevel(state.Level5) { // the job has only redrawn a progress bar
+	if len(o.Output) == 0 && o.QuietMs > 0 && !redrawsCountAsSilence(x) { // the job has only redrawn a progress bar
 		log.PrintedWallMs = max(log.PrintedWallMs, log.BeganWallMs, x.Wall()-o.QuietMs)
 	}
 	if len(fresh) > 0 && x.Settings().GetKeepLogs() {
@@ -147,7 +147,7 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 		isFirstReport := (isNewName || isNewAttempt) && values[i] == 0
 		values[i] = x.Spend(o.Key, p, c, values[i], isFirstReport)
 	}
-	if x.AtLevel(state.Level6) {
+	if !zeroCountsGoUnnoted(x) {
 		noteZeros(item, o)
 	}
 	x.PutItemCounts(item)

@@ -51,7 +51,7 @@ func attachesProgram[O interface{ GetAttachments() []*boardpb.Attachment }](o O)
 // filesBefore returns the files of the version that a set replaces, if the set's author can read them. The set may attach
 // those files again without tickets.
 func filesBefore(x *state.Txn, o *boardpb.Set) []*boardpb.Attachment {
-	if !attaches(o) || !x.AtLevel(state.Level5) || !x.Key(o.Key).Live() {
+	if !attaches(o) || reattachingNeedsTickets(x) || !x.Key(o.Key).Live() {
 		return nil
 	}
 	return state.ScopeOf(x.Cluster(), x.Command().Actor).Shown(x.EntryAt(o.Key, x.Key(o.Key).NewestVersion())).GetAttachments()

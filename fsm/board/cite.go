@@ -167,4 +167,4 @@ func mayInvalidate(a *boardpb.Actor, e *boardpb.Entry) bool {
 }
 
 // marksApply tells whether an answer may have to ask its node for marks; see Result.needs_marks.
-func marksApply(x *state.Txn) bool { return x.HasInvalidations() && x.AtLevel(state.Level5) }
+func marksApply(x *state.Txn) bool { return x.HasInvalidations() && !answersLackMarks(x) }

@@ -108,7 +108,7 @@ func put(x *state.Txn, w write) *boardpb.Result {
 	}
 	if !w.append {
 		if r := checkVersion(x, w.key, w.ifVersion, w.overwrite); r != nil {
-			if space.Mode == boardpb.Mode_MODE_ONCE && r.Version > 0 && x.AtLevel(state.Level2) {
+			if space.Mode == boardpb.Mode_MODE_ONCE && r.Version > 0 && !onceConflictsLookOrdinary(x) {
 				r.Field = fieldOnce // no version will do
 			}
 			return r
@@ -176,7 +176,7 @@ func writerAllowed(x *state.Txn, space *state.Space, w write) (lease *boardpb.Le
 			if space.Writer != "" {
 				r = writerOnly(space, w.key, actor)
 			}
-			if r == nil && itemExists(x, w.key) && x.AtLevel(state.Level3) {
+			if r == nil && itemExists(x, w.key) && !postsOverFinishedClaims(x) {
 				r = existsAlready(x, w.key) // it was claimed by name and finished, so the item would never run
 			}
 			return nil, true, r
@@ -268,7 +268,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	if was := w.copyOf; was != nil { // what a trigger has copied stays withheld from those who cannot read its cause
 		e.Summary, e.Source, e.Cites, e.Triggered, e.Depth, e.Chain = was.Summary, was.Source, was.Cites, was.Triggered, was.Depth, was.Chain
 	}
-	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && x.AtLevel(state.Level2) && !planted.Bug("M41")
+	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && !appendsAreUnmarked(x) && !planted.Bug("M41")
 	if posts && x.HasTriggers() { // a circle may lead through items that a specialist posts
 		origin := OriginOfWork(x)
 		e.Depth, e.Chain = origin.Depth, origin.Chain
@@ -297,15 +297,15 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	}
 	before := x.LiveBytes()
 	x.PutEntry(e, space.Mode == boardpb.Mode_MODE_APPEND)
-	if replaces && x.AtLevel(state.Level3) { // at the memory budget the key may still have all its history
-		x.ShrinkTo(w.key, before)
-	} else if replaces {
+	if replaces && replacingDropsHistory(x) {
 		x.KeepOnlyNewest(w.key)
+	} else if replaces { // at the memory budget the key may still have all its history
+		x.ShrinkTo(w.key, before)
 	}
 	if space.Mode == boardpb.Mode_MODE_LEASED {
 		followPost(x, w.key, lease, w.after)
 	}
-	if posts && x.AtLevel(state.Level5) {
+	if posts && !postsForgetParent(x) {
 		noteParent(x, w)
 	}
 	succeeded(x, w.key)

@@ -68,7 +68,7 @@ func endIfOver(x *state.Txn, l *boardpb.Lease) bool {
 		}
 		l.PartialRefs = nil
 	}
-	if isUnconfirmed(l) && x.AtLevel(state.Level2) {
+	if isUnconfirmed(l) && !expiryCountsUnconfirmedGrants(x) {
 		l = refunded(x, l) // nobody has tried the item
 	}
 	next := endLease(x, l, free, boardpb.EndedBy_ENDED_BY_EXPIRED, "")

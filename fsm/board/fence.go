@@ -135,7 +135,7 @@ func renew(x *state.Txn, l *boardpb.Lease, extend *int64) *boardpb.Lease {
 // endLease ends a live lease: the item is free again unless state says otherwise, the
 // next claimant finds what this one left, and a holder who did not end it is told.
 func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause boardpb.EndedBy, reason string) *boardpb.Lease {
-	if cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED && isUnconfirmed(l) && x.AtLevel(state.Level3) {
+	if cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED && isUnconfirmed(l) && !closeCountsUnconfirmedGrants(x) {
 		l = refunded(x, l) // nobody has tried the item
 	}
 	hasFailed, failedTooOften := leaseinfo.IsFailure(cause), false
@@ -214,9 +214,9 @@ func parkReason(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, said stri
 
 // lastAttempt is the part of it that the board itself says.
 func lastAttempt(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
-	number := l.Attempts
-	if x.AtLevel(state.Level6) { // as the job and its log count them
-		number = cmp.Or(attemptSinceReopening(l), number)
+	number := cmp.Or(attemptSinceReopening(l), l.Attempts) // as the job and its log count them
+	if parkReasonCountsAllAttempts(x) {
+		number = l.Attempts
 	}
 	return fmt.Sprintf("attempt %d ended: %s", number, endName(cause))
 }
@@ -237,13 +237,13 @@ func tell(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) {
 	}
 	loop := state.CloneLoop(old)
 	ending := &boardpb.Ended{Key: l.Key, Generation: l.Generation, Cause: cause, TMs: x.T(), WallMs: x.Wall()}
-	if x.AtLevel(state.Level3) {
+	if !endingsLackRev(x) {
 		ending.Rev = x.Rev()
 	}
 	loop.Untold = append(slices.Clone(loop.Untold), ending)
-	most := state.MaxUntold
-	if x.AtLevel(state.Level2) {
-		most = state.MaxLeases // a loop may lose all its leases at once, and must hear of each
+	most := state.MaxLeases // a loop may lose all its leases at once, and must hear of each
+	if loopsHearFewEndings(x) {
+		most = state.MaxUntold
 	}
 	loop.Untold = loop.Untold[max(0, len(loop.Untold)-most):]
 	x.PutLoop(loop)

@@ -106,7 +106,7 @@ func keyed(x *state.Txn, c *boardpb.Command, hash [16]byte) *boardpb.Result {
 		ownLimit, boardLimit = laneHeadroom*ownLimit, laneHeadroom*boardLimit
 	}
 	// Lanes can lift a count above its limit. A key that lapsed still makes room for a new one.
-	madeRoom := func(k *boardpb.Kept) bool { return x.AtLevel(state.Level2) && lapsed(k) }
+	madeRoom := func(k *boardpb.Kept) bool { return !refusesDespiteLapsedKey(x) && lapsed(k) }
 	switch {
 	case own >= ownLimit && !madeRoom(mine[0]):
 		return tooManyKeys(x, own, ownLimit, mine[0])
@@ -137,9 +137,9 @@ func again(x *state.Txn, k *boardpb.Kept, hash [16]byte) *boardpb.Result {
 	return recall(x, k)
 }
 
-// hasSameBody also knows an answer from before level 6, which has the SHA-256 even of a long body.
+// hasSameBody also tries the SHA-256 of a long body, which an answer that was kept before a rise of the level may have.
 func hasSameBody(x *state.Txn, k *boardpb.Kept, hash [16]byte) bool {
-	if string(k.BodyHash) != string(hash[:]) && x.AtLevel(state.Level6) {
+	if string(k.BodyHash) != string(hash[:]) && !hashesAllBodiesAlike(x) {
 		hash = x.HashOf(x.Command())
 	}
 	return string(k.BodyHash) == string(hash[:])

@@ -157,10 +157,9 @@ func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 	return nil
 }
 
-// parkedAfter is the attempt after which an item was parked. It is 0 at feature level 1, where only
-// the limit on attempts parks an item.
+// parkedAfter is the attempt after which an item was parked, or 0.
 func parkedAfter(x *state.Txn, l *boardpb.Lease) uint32 {
-	if l.GetState() != parked || !x.AtLevel(state.Level2) {
+	if l.GetState() != parked || parksOnlyAtLimit(x) {
 		return 0
 	}
 	return l.Attempts
@@ -174,7 +173,7 @@ func take(x *state.Txn, space *state.Space, key string, o *boardpb.Claim) *board
 		return limitAttempts(x, grant(x, space, key, l, o.DurationMs), o)
 	}
 	if callerOf(x).holds(l) {
-		if o.ConfirmMs > 0 && isUnconfirmed(l) && x.AtLevel(state.Level3) { // a second waiter of the loop may have died too
+		if o.ConfirmMs > 0 && isUnconfirmed(l) && !secondWaiterConfirmsGrant(x) { // a second waiter of the loop may have died too
 			r := granted(x, l)
 			r.Renewed = true
 			return r
@@ -270,7 +269,7 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 	x.Emit(ev)
 	r := granted(x, next)
 	// Only this answer says so. By the time of a renewal or a replay, the attempt may have stored some.
-	r.NoSteps = next.Posted && x.AtLevel(state.Level6) && x.LacksSteps(key)
+	r.NoSteps = next.Posted && !grantsOmitNoSteps(x) && x.LacksSteps(key)
 	return r
 }
 

@@ -10,9 +10,8 @@ import (
 )
 
 // An item lists only a few of its earlier attempts, the newest first. When an attempt leaves the list, its log, its note and
-// its list of partial work are dropped. From feature level 6 on, the attempt that is worth least leaves, and among equals
-// the oldest. These are the worths in rising order. An attempt is "refunded" if it does not count against the limit on
-// attempts.
+// its list of partial work are dropped. The attempt that is worth least leaves, and among equals the oldest. These are
+// the worths in rising order. An attempt is "refunded" if it does not count against the limit on attempts.
 const (
 	worthRepeated  = iota // it was refunded, and the attempt that ends now has the same reason
 	worthRefunded         // it was refunded
@@ -22,7 +21,7 @@ const (
 )
 
 // choosesAttempts tells whether the attempt that leaves a lease's list is chosen by its worth.
-func choosesAttempts(x *state.Txn, l *boardpb.Lease) bool { return l.Posted && x.AtLevel(state.Level6) }
+func choosesAttempts(x *state.Txn, l *boardpb.Lease) bool { return l.Posted && !dropsOldestAttempt(x) }
 
 // addAttempt records the attempt of the held lease l, which ends now. next is the copy of l that will be stored, and the
 // attempt goes to the front of its list.

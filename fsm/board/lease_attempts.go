@@ -17,7 +17,7 @@ import (
 // startAttempt copies a claim's limits into the newly granted lease l, and notes from which attempt they count. l.Attempts
 // already includes this grant. reopened says that the grant is the first since the item was reopened or unparked.
 func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
-	if !x.AtLevel(state.Level3) {
+	if grantsStoreNoLimits(x) {
 		return
 	}
 	// The claim is either a ClaimNext, or the Next of a Complete. The getters of the other kind return 0.
@@ -110,7 +110,7 @@ func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Resul
 		l = refunded(x, l)
 	}
 	// An item lists only a few attempts. Many postponements in a row must not push the failures and the partial work of real
-	// attempts out of that list. From level 6 on, addAttempt prevents that for posted items. Otherwise drop an earlier postponement
+	// attempts out of that list. Where addAttempt chooses by worth, it prevents that. Otherwise drop an earlier postponement
 	// here. Prefer one with the same reason, because one with another reason may have the log of the job.
 	if !choosesAttempts(x, l) {
 		const anyReason = ""

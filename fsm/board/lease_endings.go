@@ -30,7 +30,7 @@ func tellEndings(x *state.Txn, loop *boardpb.Loop) (told []*boardpb.Ended) {
 	c := x.Command()
 	renews := c.GetLoopKeepalive() != nil && !c.GetLoopKeepalive().Acknowledge
 	reportsAll := c.Seq > 0 || renews
-	if len(loop.Untold) == 0 || reportsAll || !x.AtLevel(state.Level2) {
+	if len(loop.Untold) == 0 || reportsAll || endingsAreRepeated(x) {
 		return loop.Untold
 	}
 	loop.Untold = slices.Clone(loop.Untold)
@@ -70,7 +70,7 @@ func isUncountedExpiry(e *boardpb.Ended) bool {
 // closes its loop, uses a loop that has ended, sends a keepalive, or is refused for its old generation. An ordinary command in an
 // open loop is counted when its answer reports the ending.
 func CountLateHolder(x *state.Txn, r *boardpb.Result) {
-	if !x.AtLevel(state.Level2) || x.ClosedRev() > 0 {
+	if countsNoLateHolders(x) || x.ClosedRev() > 0 {
 		return
 	}
 	switch c := x.Command(); {
@@ -112,7 +112,7 @@ func countAlive(x *state.Txn, id string) {
 // describeLostLease is for a refusal of the caller's lease generation. It adds how and when that lease ended, and what
 // became of the item.
 func describeLostLease(x *state.Txn, r *boardpb.Result) {
-	if !isFence(r.Code) || r.Code == boardpb.Code_CODE_NOT_HOLDER || !x.AtLevel(state.Level2) {
+	if !isFence(r.Code) || r.Code == boardpb.Code_CODE_NOT_HOLDER || refusalsOmitEnding(x) {
 		return
 	}
 	describeEnding(x.Lease(r.Key), r)

@@ -15,7 +15,7 @@ import (
 // has already ended.
 func addPartial(x *state.Txn, claim *boardpb.LeaseRef, key string) (late bool) {
 	l := x.Lease(claim.Key)
-	if l == nil && x.AtLevel(state.Level3) {
+	if l == nil && !locksOutlastWrites(x) {
 		return true // the claim was a lock that has ended, and its record was removed to make room for this write
 	}
 	next := state.CloneLease(l)
@@ -34,13 +34,13 @@ func addPartial(x *state.Txn, claim *boardpb.LeaseRef, key string) (late bool) {
 			refs = &next.Previous[i].OutdatedRefs
 		}
 	}
-	switch {
-	case x.AtLevel(state.Level2):
-		*refs, *omitted = newestPartials(x, claim, key, *refs, *omitted)
-	case len(*refs) < state.MaxPartialRefs: // level 1 keeps the first ones
+	if keepsFirstPartials(x) {
+		if len(*refs) >= state.MaxPartialRefs {
+			return late
+		}
 		*refs = append(slices.Clone(*refs), refOf(key, x.NextVersion(key)))
-	default:
-		return late
+	} else {
+		*refs, *omitted = newestPartials(x, claim, key, *refs, *omitted)
 	}
 	next.Rev = x.Rev()
 	x.PutLease(next)

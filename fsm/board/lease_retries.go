@@ -85,7 +85,7 @@ func crashOf(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) (reason stri
 		return ""
 	}
 	isJob := l.Posted && !isUnconfirmed(l) && state.WorkerOf(x.Loop(l.Loop)) != ""
-	if !isJob || !x.AtLevel(state.Level6) {
+	if !isJob || crashesGoUnrecorded(x) {
 		return ""
 	}
 	return reason

@@ -57,7 +57,7 @@ func EndLock(x *state.Txn, key string) {
 	if l := x.Lease(key); l.GetState() == held {
 		l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_EXECUTION, "")
 		emitEnd(x, boardpb.Kind_KIND_FORCE_RELEASE, l, l.Previous[0])
-		if x.AtLevel(state.Level3) {
+		if !endedLockLeavesLoop(x) {
 			lastLease(x, l.Previous[0].Loop) // a silent loop has no deadline of its own
 		}
 	}

@@ -15,7 +15,7 @@ const landingLines = ".git/landing/"
 // reports each lock below the line as a lock on the line itself. This is for workers of release 0.4.0. They take an obstacle
 // with any other path for a lock on the whole repository, and would then run their check without waiting.
 func nameWholeLine(x *state.Txn, keys []string, obstacles []*boardpb.PathLock) []*boardpb.PathLock {
-	if len(keys) != 1 || !x.AtLevel(state.Level5) {
+	if len(keys) != 1 || obstaclesKeepTheirPaths(x) {
 		return obstacles
 	}
 	if line, _ := boardpb.LockPath(keys[0]); strings.HasPrefix(line, landingLines) {

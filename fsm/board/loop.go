@@ -62,7 +62,7 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 	}
 	if n := x.LoopCount(); n >= state.MaxLoops {
 		oldest := x.OldestEndedLoop()
-		if oldest == "" || !x.AtLevel(state.Level2) {
+		if oldest == "" || endedLoopsFillLimit(x) {
 			return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_LOOPS, Got: uint64(n), Limit: state.MaxLoops}
 		}
 		x.DropLoop(oldest) // a late retry under it is refused as not found, and never runs twice

@@ -12,7 +12,7 @@ import (
 // client says that it will never ask for the answers to lower ones. The board therefore keeps one
 // answer for each lane, and that answer also stops delayed copies of the earlier commands.
 //
-// Below feature level 2 these are ordinary keys, so a client need not know the level.
+// A board without lanes (hasNoLanes) takes these for ordinary keys, so a client need not know the level.
 const (
 	lanePrefix   = "lane:"
 	laneBytes    = len(lanePrefix) + 24 + len(":")
@@ -46,7 +46,7 @@ func onlyHexDigits(s string) bool { return strings.TrimLeft(s, "0123456789abcdef
 func laneOf(x *state.Txn, c *boardpb.Command) string {
 	key := c.IdempotencyKey
 	isLaneKey := len(key) == laneKeyBytes && isLane(key[:laneBytes]) && onlyHexDigits(key[laneBytes:])
-	if !isLaneKey || !x.AtLevel(state.Level2) {
+	if !isLaneKey || hasNoLanes(x) {
 		return ""
 	}
 	return idempotencyID(state.Principal(c.Actor), key[:laneBytes])

@@ -224,7 +224,7 @@ func BoardCompact(s *state.State, c *boardpb.Command, o *boardpb.BoardCompact) *
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "before_rev", Rev: x.Head(), Got: o.BeforeRev, Limit: x.Head() + 1,
 			Message: fmt.Sprintf("before_rev: %d is above the head, %d", o.BeforeRev, x.Head())}
 	}
-	if !s.AtLevel(state.Level2) {
+	if compactsAtOnce(s) {
 		x.CompactBefore(o.BeforeRev)
 	} else if !x.CompactSome(o.BeforeRev) {
 		if s.Job().GetCommand() == c { // nothing goes until it is the job

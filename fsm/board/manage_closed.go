@@ -8,7 +8,7 @@ import "raftboard/fsm/state"
 // There are two exceptions, because a loop (a session) may still be open. A command that closes a loop keeps its changes,
 // and so does one that only views files from within a loop.
 func LeaveClosedUnchanged(x *state.Txn) {
-	if x.ClosedRev() == 0 || !x.AtLevel(state.Level2) {
+	if x.ClosedRev() == 0 || closedBoardsKeepCounting(x) {
 		return
 	}
 	c := x.Command()

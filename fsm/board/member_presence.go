@@ -28,7 +28,7 @@ func LastCallWallMs(now interface {
 // wait ends.
 func markGone(x *state.Txn, l *boardpb.Loop, lost bool) {
 	m := x.Member(l.Principal)
-	if m.GetState() != boardpb.MemberState_MEMBER_STATE_RUNNING || m.GoneRev > 0 || !x.AtLevel(state.Level2) {
+	if m.GetState() != boardpb.MemberState_MEMBER_STATE_RUNNING || m.GoneRev > 0 || membersAreNeverGone(x) {
 		return
 	}
 	var waits []*boardpb.Wait
@@ -87,7 +87,7 @@ func Orphaned(x *state.Txn, id string) bool {
 // markAllGone is markGone for a restore, which ends every loop and every wait.
 func markAllGone(x *state.Txn) {
 	x.Members(func(m *boardpb.Member) {
-		if m.State == boardpb.MemberState_MEMBER_STATE_RUNNING && x.AtLevel(state.Level2) {
+		if m.State == boardpb.MemberState_MEMBER_STATE_RUNNING && !membersAreNeverGone(x) {
 			m = state.CloneMember(m)
 			m.Gone = true
 			x.PutMember(m)

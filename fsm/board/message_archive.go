@@ -62,7 +62,7 @@ func StaleArchiveStep() *boardpb.Result {
 // be archived without one. Once the reserve is used up too, the digest must not be larger than those messages.
 func RoomForDigest(x *state.Txn, key string, need, covered uint64) *boardpb.Result {
 	r := RoomFor(x, key, need)
-	if r == nil || !x.AtLevel(state.Level2) {
+	if r == nil || digestsHaveNoReserve(x) {
 		return r
 	}
 	if inReserve(x, need) || need <= covered {

@@ -69,7 +69,7 @@ func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 		}
 	}
 	x.MarkRead(Caller(x), through, rev)
-	if x.AtLevel(state.Level4) {
+	if !marksReadOnlyInOrder(x) {
 		x.PutReadAhead(Caller(x), ahead)
 	}
 	for _, w := range positions {

@@ -41,7 +41,7 @@ func refused(x *state.Txn, r *boardpb.Result) {
 		n.Refusals++
 		ev = aboutFile
 		// An outcome such as not_seen has no code, so the write would look accepted.
-		if ev.Kind == boardpb.Kind_KIND_SENT && r.Code == boardpb.Code_CODE_UNSPECIFIED && x.AtLevel(state.Level2) {
+		if ev.Kind == boardpb.Kind_KIND_SENT && r.Code == boardpb.Code_CODE_UNSPECIFIED && !fileRefusalsLackReason(x) {
 			ev.Reason = fileOpName(x.Command()) + ": " + strings.ToLower(strings.TrimPrefix(r.Outcome.String(), "OUTCOME_"))
 		}
 	case r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.Field != fieldPointer:
@@ -59,7 +59,7 @@ func refused(x *state.Txn, r *boardpb.Result) {
 		n.Refusals++
 		ev.Kind = boardpb.Kind_KIND_REFUSED
 	}
-	if r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && x.AtLevel(state.Level6) {
+	if r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && !forgetsUnfitWork(x) {
 		if x.Command().GetLoopOpen() != nil {
 			return // the notes of a worker that keeps starting would hide the one that turns it away
 		}

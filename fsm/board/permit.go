@@ -70,7 +70,7 @@ func MayAct(cluster *boardpb.ClusterRecord, c *boardpb.Command) *boardpb.Result 
 		}
 	} else if c.Actor.GetCredential() != "" {
 		want := reachOf(c)
-		if o := c.GetInvalidate(); o != nil && cluster.Level >= state.Level4 { // below that level it takes the whole board
+		if o := c.GetInvalidate(); o != nil && !invalidatingNeedsWholeBoard(cluster) {
 			if ref, why := state.ParseRef(o.Ref); why == "" && ref.Kind == state.RefKey {
 				want.Whole, want.Keys = false, []string{ref.Key}
 			}

@@ -22,7 +22,7 @@ func nextNow(x *state.Txn, o *boardpb.ClaimNext) *boardpb.Result {
 		r.Next = 0
 		return r
 	}
-	if !x.AtLevel(state.Level2) {
+	if claimsScanInOrder(x) {
 		return scanNext(x, o, p, spaces)
 	}
 	if key := x.FirstPastBudget(p, claimant(x)); key != "" {
@@ -99,13 +99,13 @@ func leasedSpaces(schema *state.Schema, p state.Pattern) (spaces []*state.Space,
 func nothing(x *state.Txn, p state.Pattern, spaces []*state.Space, next uint64) *boardpb.Result {
 	pattern := p.String()
 	counts := &boardpb.NamespaceCounts{Pattern: pattern}
-	if x.AtLevel(state.Level2) && !state.CoversAll(p, spaces) {
-		_, matching := x.FirstMatching(p, 0)
-		addCounts(counts, matching)
-	} else {
+	if timeoutsCountWholeNamespaces(x) || state.CoversAll(p, spaces) {
 		for _, space := range spaces {
 			addCounts(counts, x.Counts(space))
 		}
+	} else {
+		_, matching := x.FirstMatching(p, 0)
+		addCounts(counts, matching)
 	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Counts: counts, Next: next, Namespace: readyBelow(x, pattern)}
 	describePassedOver(x, r, p, spaces)
@@ -119,7 +119,7 @@ func nothing(x *state.Txn, p state.Pattern, spaces []*state.Space, next uint64) 
 func readyBelow(x *state.Txn, pattern string) string {
 	for _, space := range x.Schema().Spaces() {
 		if flat, nested := strings.CutSuffix(space.Pattern.String(), "/**"); nested && flat == pattern && strings.HasSuffix(flat, "/*") &&
-			x.AtLevel(state.Level3) && x.Counts(space).Ready > 0 {
+			!timeoutsOmitNestedItems(x) && x.Counts(space).Ready > 0 {
 			return space.Pattern.String()
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // finishedOn is called when the lease l ends for the given cause. It returns the host that then keeps finished work of the
 // item, leaseinfo.AnyHost if any host can finish that work, or "" if there is none.
 func finishedOn(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
-	if cause == boardpb.EndedBy_ENDED_BY_COMPLETED || !x.AtLevel(state.Level6) {
+	if cause == boardpb.EndedBy_ENDED_BY_COMPLETED || forgetsFinishedWork(x) {
 		return ""
 	}
 	// This attempt was only meant to finish the work, but it has reported a cost, for example that of a check. Another such

@@ -44,10 +44,10 @@ func isInput(e *boardpb.Entry, value []byte, files []*boardpb.Attachment) bool {
 	return bytes.Equal(e.GetValue(), value) && filelist.Same(e.GetAttachments(), files)
 }
 
-// lostInput tells whether the board no longer has an item's input. Only below feature level 3 could the board drop an input,
-// and only from that level on does it report the loss.
+// lostInput tells whether the board no longer has an item's input. Only an old level can have dropped it; see
+// losesInputsSilently.
 func lostInput(x *state.Txn, l *boardpb.Lease) bool {
-	return x.AtLevel(state.Level3) && l.GetPosted() && inputHeader(x, l) == nil
+	return !losesInputsSilently(x) && l.GetPosted() && inputHeader(x, l) == nil
 }
 
 // restoreInput handles a repeated post of an item that has lost its input: it stores the posted value as that input. The key's
@@ -86,7 +86,7 @@ func replacesCheckpoint(x *state.Txn, w write, cur *boardpb.Entry) bool {
 
 // checkResultNotNeeded refuses to delete a key that holds the result of an item which unfinished items need.
 func checkResultNotNeeded(x *state.Txn, key string) (r *boardpb.Result) {
-	if !x.AtLevel(state.Level3) || !isOwned(x.Space(key)) {
+	if deletesNeededResults(x) || !isOwned(x.Space(key)) {
 		return nil
 	}
 	x.AnyHeader(key, func(e *boardpb.Entry) bool {

@@ -34,7 +34,7 @@ func unmetNeeds(from leaseSource, l *boardpb.Lease, limit int) (keys []string) {
 
 // describeInputs adds to a grant where the worker finds the item's input and the results that it needs.
 func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
-	if !x.AtLevel(state.Level2) {
+	if grantsOmitInputs(x) {
 		return
 	}
 	if posted := state.PostedVersion(l, x.Key(r.Key)); posted < r.Version {

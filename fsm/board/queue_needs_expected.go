@@ -11,8 +11,8 @@ import (
 
 // A long list of items, its "rows", is posted in several commands, and a row may need an earlier one. That earlier item must
 // stay on the board until the later rows are posted, even if it is done and retention would remove it. Its
-// Lease.ExpectedDependents counts the rows that need it and are still to come. From feature level 4 on, Lease.ExpectedBy splits
-// that count by list, so that an item from elsewhere does not lower the count.
+// Lease.ExpectedDependents counts the rows that need it and are still to come. Lease.ExpectedBy splits that count by list,
+// so that an item from elsewhere does not lower the count.
 
 // maxExpectingLists bounds the length of ExpectedBy. When the oldest list drops out, its rows still count in
 // ExpectedDependents. They then belong to no list, and any new dependent may lower that part of the count.
@@ -53,7 +53,7 @@ func expectedOf(l *boardpb.Lease, mark uint32) (at int, ofNoList uint32) {
 // expect records in l, which must be a copy, that n rows of the current Enqueue's list will need it. These n replace the list's
 // earlier count or, if it has none, up to n of the dependents that belong to no list.
 func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
-	if n == 0 || !x.AtLevel(state.Level4) {
+	if n == 0 || listsShareOneCount(x) {
 		l.ExpectedDependents = max(l.ExpectedDependents, n)
 		return
 	}
@@ -69,10 +69,9 @@ func expect(x *state.Txn, l *boardpb.Lease, n uint32) {
 	l.ExpectedBy = append(lists[dropped:], uint64(newListCount(mark, n)))
 }
 
-// rowsToReplace is the earlier count of lists[at], which is being posted again. Levels 4 and 5 wrongly take the count of the
-// next list, or 0, and their logs replay only if that stays so.
+// rowsToReplace is the earlier count of lists[at], which is being posted again.
 func rowsToReplace(x *state.Txn, lists []uint64, at int) uint32 {
-	if !x.AtLevel(state.Level6) {
+	if repostTakesNextListsCount(x) {
 		at++
 	}
 	if at == len(lists) {
@@ -85,7 +84,7 @@ func rowsToReplace(x *state.Txn, lists []uint64, at int) uint32 {
 // board assumes so if the Enqueue names no list to resume (Backlog), or if most of its items exist already, as they do when a
 // corrected file is posted.
 func replacesList(x *state.Txn, o *boardpb.Enqueue) bool {
-	if !x.AtLevel(state.Level4) || !slices.ContainsFunc(o.Items, func(item *boardpb.Item) bool { return item.ExpectedDependents > 0 }) {
+	if listsShareOneCount(x) || !slices.ContainsFunc(o.Items, func(item *boardpb.Item) bool { return item.ExpectedDependents > 0 }) {
 		return false
 	}
 	existing := 0
@@ -102,7 +101,7 @@ func replacesList(x *state.Txn, o *boardpb.Enqueue) bool {
 func expectDependents(x *state.Txn, item *boardpb.Item, replaces bool) {
 	l := x.Lease(item.Key)
 	raisesCount := l.ExpectedDependents < item.ExpectedDependents
-	countsByList := item.ExpectedDependents > 0 && x.AtLevel(state.Level4)
+	countsByList := item.ExpectedDependents > 0 && !listsShareOneCount(x)
 	if l.Posted && (raisesCount || countsByList) {
 		next := state.CloneLease(l)
 		if replaces {

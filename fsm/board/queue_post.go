@@ -135,15 +135,15 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	return out
 }
 
-// isHeldByName tells whether somebody holds a key that was never posted. Below feature level 3, a post skips such a key.
+// isHeldByName tells whether somebody holds a key that was never posted.
 func isHeldByName(x *state.Txn, l *boardpb.Lease) bool {
-	return l.GetState() == held && !l.Posted && x.AtLevel(state.Level3)
+	return l.GetState() == held && !l.Posted && !postsSkipHeldKeys(x)
 }
 
 // refusePostedCycle refuses the command if the items in posted have closed a cycle, and otherwise returns nil. The refusal
 // names the item of the cycle that was posted last.
 func refusePostedCycle(x *state.Txn, o *boardpb.Enqueue, posted []string) *boardpb.Result {
-	if len(posted) == 0 || !x.AtLevel(state.Level4) {
+	if len(posted) == 0 || checksCyclesPerItem(x) {
 		return nil
 	}
 	cycle := x.CycleAmong(posted)
@@ -165,7 +165,7 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 	taken := progress.took(x, row, item.Key) // an earlier command has posted this row
 	// A key that was claimed by name and finished, without being posted, has no input to compare. It still keeps the item from
 	// being posted, so it counts as different.
-	wasNeverPosted := !l.GetPosted() && !taken && x.AtLevel(state.Level3)
+	wasNeverPosted := !l.GetPosted() && !taken && !finishedClaimsEqualAnyItem(x)
 	hasOtherInput := input != nil && !isInput(input, item.Value, item.Attachments)
 	// A signal comes here only as a repeat. Work never equals a signal, which no worker has run.
 	isOtherWork := wasNeverPosted || hasOtherInput
@@ -177,8 +177,8 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 			tally.FirstDifferent = uint64(i)
 		}
 	}
-	// From feature level 3 on, a row whose key holds a different item is recorded as skipped, so that it can be posted later.
-	onBoard := !different || !x.AtLevel(state.Level3)
+	// A row whose key holds a different item is recorded as skipped, so that it can be posted later.
+	onBoard := !different || differingRowsCountAsPosted(x)
 	if row >= progress.sent { // no earlier command has sent this row
 		expectDependents(x, item, progress.replaces)
 	}
@@ -235,7 +235,7 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 		l.DelayMs, l.FreeTMs = item.DelayMs, x.T()+item.DelayMs
 	}
 	x.PutLease(l)
-	if !x.AtLevel(state.Level4) {
+	if checksCyclesPerItem(x) {
 		if refused := RefuseCycle(new(state.CycleSearch).Cycle(x, l)); refused != nil {
 			return refused
 		}

@@ -40,7 +40,7 @@ func progressOf(x *state.Txn, part *boardpb.Backlog) *listProgress {
 	id := backlogID(x, part)
 	for _, known := range x.Backlogs() {
 		// A list of another length is another list, whatever its producer calls it.
-		sameLength := known.Total == part.Total || !x.AtLevel(state.Level3)
+		sameLength := known.Total == part.Total || listsMatchByIDAlone(x)
 		if known.Id == id && sameLength && !isForgotten(x.T(), known) {
 			p.sent, p.skipped = max(known.Offset, known.Sent), slices.Clone(known.Skipped)
 		}
@@ -65,7 +65,7 @@ func (p *listProgress) mark(row uint64, onBoard bool) {
 // row that was skipped before may be posted late, when all later rows are on the board, and then it is 0.
 func (p *listProgress) expectedDependents(x *state.Txn, item *boardpb.Item, row uint64) uint32 {
 	wholeListWasSent := p.part != nil && p.sent >= p.part.Total
-	if x.AtLevel(state.Level3) && wholeListWasSent && !p.skipped.hasAbove(row) {
+	if !differingRowsCountAsPosted(x) && wholeListWasSent && !p.skipped.hasAbove(row) {
 		return 0
 	}
 	return item.ExpectedDependents

@@ -237,7 +237,7 @@ func (p purger) remove(key string) {
 
 // mayBePurged tells whether the board may have removed keys without a trace, so that an unknown key may once have existed.
 func mayBePurged(b *state.Board) bool {
-	return b.AtLevel(state.Level2) && b.Head().GetForgottenRev() > 0
+	return !remembersEveryKey(b) && b.Head().GetForgottenRev() > 0
 }
 
 // reasonPurged marks the delete event of a key that left no tombstone.

@@ -78,7 +78,7 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 	if x.WouldEndAgain(l) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldStillLacks}
 	}
-	if l.State == free || len(l.Needs)+len(l.After) == 0 || !x.AtLevel(state.Level3) {
+	if l.State == free || len(l.Needs)+len(l.After) == 0 || requeueIgnoresCycles(x) {
 		return nil
 	}
 	// Look for a cycle as if the item were back in the queue.
@@ -91,7 +91,7 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 // delayed item keeps its count of attempts. An item that jobs have sent back too often is parked instead.
 func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
 	rounds := nextRounds(x, l)
-	mayHaveReviewer := x.HasJobWaits() || x.HasTriggers() && x.AtLevel(state.Level7)
+	mayHaveReviewer := x.HasJobWaits() || x.HasTriggers() && !reviewersNeedJobWaits(x)
 	if l.State == done && mayHaveReviewer {
 		x.SendBackFor(OriginOfWork(x).Item, l.Key, func() { requeue(x, l, note, rounds) })
 	} else {
@@ -129,7 +129,7 @@ func requeue(x *state.Txn, l *boardpb.Lease, note string, rounds *boardpb.Rounds
 		next.Reason = ""
 		next.Attempts = 0
 	}
-	if x.AtLevel(state.Level3) {
+	if !requeueLeavesNoRecord(x) {
 		next.Retried = retried(x, l, note)
 		next.DelayMs = 0
 		ev.To = ev.Holder
@@ -175,7 +175,7 @@ func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 		next.Retried = retried(x, next, note)
 	}
 	state.OutdateWork(next)
-	if l.State != done && x.AtLevel(state.Level5) {
+	if l.State != done && !redoOnlyCancelsAttempt(x) {
 		if !x.GoesBack(l.Key) {
 			x.ForgetSteps(next)
 		}

@@ -11,8 +11,8 @@ import (
 )
 
 // A reviewing job can send an item's result back, so that the item runs again and is reviewed again. Each such round uses
-// no attempt of either item, so no limit on attempts ends the cycle. From feature level 6 on, the board therefore counts
-// the rounds, and parks the item beyond the setting max_rounds.
+// no attempt of either item, so no limit on attempts ends the cycle. The board therefore counts the rounds,
+// and parks the item beyond the setting max_rounds.
 
 const (
 	// A result that has stood for settledMs starts a new count of rounds when it is sent back. So a job that runs an item again
@@ -24,7 +24,7 @@ const (
 
 // nextRounds returns the count of rounds that an item will have once the command has put it back into the queue.
 func nextRounds(x *state.Txn, l *boardpb.Lease) *boardpb.Rounds {
-	if !x.AtLevel(state.Level6) || !l.Posted || l.State == free {
+	if countsNoRounds(x) || !l.Posted || l.State == free {
 		return l.Rounds
 	}
 	reviewer := OriginOfWork(x).Item

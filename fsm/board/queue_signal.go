@@ -36,7 +36,7 @@ func checkSignal(o *boardpb.Enqueue, item *boardpb.Item) *boardpb.Result {
 
 // isSignal tells whether an item, which may be nil, is a signal. Any other item needs an attempt to get done.
 func isSignal(x *state.Txn, l *boardpb.Lease) bool {
-	return l.GetState() == done && l.Attempts == 0 && x.AtLevel(state.Level7)
+	return l.GetState() == done && l.Attempts == 0 && !everyDoneItemIsWork(x)
 }
 
 // repeatsSignal tells whether the board has this signal already. A sender that repeats itself may encode its JSON anew.

@@ -92,7 +92,7 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 	if l.State == parked || isSought || unmatchedPattern(f.board, l) != "" {
 		return l, nil
 	}
-	if lineage.IsOutdated(l) && f.board.AtLevel(state.Level7) {
+	if lineage.IsOutdated(l) && !handsOnOutdatedResults(f.board) {
 		return l, nil
 	}
 	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED {

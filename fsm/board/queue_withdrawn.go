@@ -15,10 +15,9 @@ import (
 
 // This file tells readers which results no longer stand. lineage.Standing explains the kinds.
 
-// HandsOn tells whether an item, which may be nil, has a result that readers and jobs get. Below level 7 nobody can accept an
-// outdated result, so it is handed on with a warning.
+// HandsOn tells whether an item, which may be nil, has a result that readers and jobs get.
 func HandsOn(b *state.Board, l *boardpb.Lease) bool {
-	return l.GetState() == done && (!b.AtLevel(state.Level7) || lineage.StandingOf(l) == lineage.Good)
+	return l.GetState() == done && (handsOnOutdatedResults(b) || lineage.StandingOf(l) == lineage.Good)
 }
 
 // WithinScope returns l, or a copy that does not say which key beyond the reader's scope has made it outdated. The copy names the
@@ -43,7 +42,7 @@ type Withdrawn struct {
 
 // WithdrawnOf reads only the items that it counts. If the pattern is a key, the reader wants that very item, so it is never moot.
 func WithdrawnOf(b *state.Board, p state.Pattern) (w Withdrawn) {
-	if !b.AtLevel(state.Level7) {
+	if handsOnOutdatedResults(b) {
 		return w
 	}
 	var outdated, invalidated *boardpb.Lease // the first of each

@@ -67,9 +67,9 @@ func missing(b *state.Board, key string, k *state.Key, lease *boardpb.Lease) *bo
 	r := hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key,
 		Message: fmt.Sprintf("%s was never written", key)}, hint.New("{list} shows what is there"))
 	if mayBePurged(b) {
-		r.Message = fmt.Sprintf("%s was never written, or it was purged or deleted long ago", key)
-		if b.AtLevel(state.Level4) { // the purge may be recent
-			r.Message = fmt.Sprintf("%s was never written, or it was purged or deleted", key)
+		r.Message = fmt.Sprintf("%s was never written, or it was purged or deleted", key)
+		if callsEveryPurgeOld(b) {
+			r.Message += " long ago"
 		}
 	}
 	if b.Past() {

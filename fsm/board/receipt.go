@@ -80,7 +80,7 @@ func Receipts(x *state.Txn, o *boardpb.Receipts) *boardpb.Result {
 	if o.Dropped > 0 {
 		ev.Reason += fmt.Sprintf("; the receipts of %d were lost", o.Dropped)
 	}
-	if x.AtLevel(state.Level2) {
+	if !readNotesOmitReaders(x) {
 		ev.Holder = whoReadWhom(o.Receipts)
 	}
 	x.Emit(ev)

@@ -40,7 +40,7 @@ func RestorePart(s *state.State, c *boardpb.Command, o *boardpb.RestorePart) *bo
 		return notThatFar(o.Restore, last)
 	}
 	total := last.GetTotal() + uint64(len(o.Data))
-	if !s.AtLevel(state.Level3) && total > state.MaxRestoreBytes {
+	if restoresHaveFixedLimit(s) && total > state.MaxRestoreBytes {
 		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "restore", Got: total, Limit: state.MaxRestoreBytes,
 			Message: fmt.Sprintf("a board of %d bytes or more, the limit of one restore is %d", total, state.MaxRestoreBytes),
 			Hint:    "compact the board before it is saved"}
@@ -91,7 +91,7 @@ func BoardRestore(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) *
 		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARDS, Got: uint64(n), Limit: state.MaxBoards}
 	}
 	var r *boardpb.Result
-	if s.AtLevel(state.Level2) && last.Total > state.SmallBoardBytes {
+	if !restoresAtOnce(s) && last.Total > state.SmallBoardBytes {
 		r = buildAsJob(s, c, o.Name)
 	} else {
 		r = buildRestored(s, c, o)
@@ -144,7 +144,7 @@ func endAll(x *state.Txn) {
 	for _, key := range waiting {
 		next := state.CloneLease(x.Lease(key))
 		switch {
-		case !x.AtLevel(state.Level4):
+		case restoresDelaysByWallTime(x):
 			next.FreeTMs, next.Rev = restoredDelay(x, next), x.Rev()
 		case next.FreeTMs > x.T(): // it is in this cluster's board time already
 			continue
@@ -165,7 +165,7 @@ func endAll(x *state.Txn) {
 // Only wall time connects the two clusters. The pause after a failed attempt is over. This is the rule below feature level 4.
 func restoredDelay(x *state.Txn, l *boardpb.Lease) int64 {
 	posted := inputHeader(x, l)
-	if l.DelayMs == 0 || l.Attempts > 0 && !x.AtLevel(state.Level3) || posted == nil {
+	if l.DelayMs == 0 || l.Attempts > 0 && triedItemsLoseDelay(x) || posted == nil {
 		return 0
 	}
 	if left := l.DelayMs - max(0, x.Wall()-posted.WallMs); left > 0 {

@@ -85,7 +85,7 @@ func builtFits(s, scratch *state.State, c *boardpb.Command, name string) *boardp
 // jobCluster makes the cluster record for the scratch state of such a job, with the budgets that apply when the job starts.
 func jobCluster(s *state.State) *boardpb.ClusterRecord {
 	c := &boardpb.ClusterRecord{TMs: s.T(), WallMs: s.Wall(), Level: s.Cluster().Level, Restores: s.Cluster().Restores}
-	if s.AtLevel(state.Level3) {
+	if !onlyCapsLimitMemory(s) {
 		c.MemoryBudgetBytes = state.BudgetOf(s.Cluster()).Bytes
 	}
 	if disk := state.DiskBudgetOf(s.Cluster()).Bytes; disk > 0 {

@@ -19,7 +19,7 @@ func makeRoom(x *state.Txn, key string, need uint64) bool {
 // item. A refusal would fail the job, and only finished jobs make room. A lock on a path ends with the job, so it may use the
 // whole reserve. All other data outlasts the job, and must leave half of the reserve for results.
 func inHolderReserve(x *state.Txn, need uint64) bool {
-	if !x.AtLevel(state.Level4) || !worksOnItem(x) {
+	if holdersHaveNoReserve(x) || !worksOnItem(x) {
 		return false
 	}
 	if x.Command().GetLockPaths() != nil {

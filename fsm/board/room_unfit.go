@@ -12,9 +12,9 @@ import (
 )
 
 // A worker with the policy until_empty exits when it runs out of work, and does not wait for room. So it loses a result that a
-// full board refuses. If a supervisor kept restarting it, it would pay for the same jobs again and again. So from feature level
-// 6 on, the event that records the refusal (its "note") has the size of the work that did not fit, and a full board turns such
-// a worker away until that size fits.
+// full board refuses. If a supervisor kept restarting it, it would pay for the same jobs again and again. So the event that
+// records the refusal (its "note") has the size of the work that did not fit, and a full board turns such a worker away
+// until that size fits.
 
 // The Reason of such a note says what did not fit: a job's result, or a step that the job tried to save.
 const unfitResult, unfitStep = "result", "step"
@@ -40,7 +40,7 @@ func noteUnfitWork(x *state.Txn, note *boardpb.Event) {
 // checkRoomForWorker refuses a worker that would run a job whose work still does not fit. A board that is not full refuses no
 // worker. On such a board the job's output was simply too large, and somebody may have fixed the job since.
 func checkRoomForWorker(x *state.Txn, worker *boardpb.Process) *boardpb.Result {
-	if !worker.GetPolicy().GetUntilEmpty() || !x.AtLevel(state.Level6) {
+	if !worker.GetPolicy().GetUntilEmpty() || forgetsUnfitWork(x) {
 		return nil
 	}
 	if isFull := !x.HasRoom(0); !isFull {
@@ -90,7 +90,7 @@ const ampleRoom = 32 << 20
 // whyFull makes the row of `raftboard why` that names the size limit which the work on a ready or held item may run into.
 func whyFull(b *state.Board, item *boardpb.Lease) []WhyRow {
 	canRun := item.Status() == boardpb.ItemStatus_ITEM_STATUS_READY || item.Status() == boardpb.ItemStatus_ITEM_STATUS_HELD
-	if !canRun || !b.AtLevel(state.Level6) {
+	if !canRun || forgetsUnfitWork(b) {
 		return nil
 	}
 	limit, left := nearestLimit(b)

@@ -54,7 +54,7 @@ func CancelItem(x *state.Txn, l *boardpb.Lease, reason string) {
 	x.PutLease(next)
 	// Nobody holds the item, so no attempt ends as cancelled. The item's review record notes the cancellation instead.
 	// If the item is retried, that note tells the next attempt to start afresh.
-	if v := x.ItemReview(l.Key); v != nil && x.AtLevel(state.Level5) {
+	if v := x.ItemReview(l.Key); v != nil && !cancelLeavesReview(x) {
 		x.PutItemReview(&boardpb.ItemReview{Key: v.Key, Notes: v.Notes, Failed: v.Failed, CancelledAfter: l.Generation})
 	}
 	x.Emit(ev)
@@ -104,7 +104,7 @@ func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *board
 	if poster != Caller(x) {
 		next.Poster = poster
 	}
-	if differs && x.AtLevel(state.Level4) {
+	if differs && !editsLeaveEarlierWork(x) {
 		pairWithInput(next, refOf(l.Key, replacedVersion))
 		x.ForgetSteps(next)
 	}

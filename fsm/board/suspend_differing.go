@@ -21,7 +21,7 @@ const (
 
 // refuseDifferingRun looks at the new children of a post, after its other children have been noted as repeated.
 func refuseDifferingRun(x *state.Txn, job *boardpb.Lease, newChildren []string) *boardpb.Result {
-	if len(newChildren) == 0 || !x.AtLevel(state.Level7) {
+	if len(newChildren) == 0 || rerunsMayDiffer(x) {
 		return nil
 	}
 	rerun := x.RerunOf(job)
@@ -47,9 +47,9 @@ func refuseDifferingRun(x *state.Txn, job *boardpb.Lease, newChildren []string) 
 	return nil
 }
 
-// runTimeMs is how long the attempt at a held item has run. The levels before 7 store no such time, so it is 0 there.
+// runTimeMs is how long the attempt at a held item has run.
 func runTimeMs(x *state.Txn, job *boardpb.Lease) int64 {
-	if !x.AtLevel(state.Level7) {
+	if rerunsMayDiffer(x) {
 		return 0
 	}
 	return max(0, x.T()-job.AcquiredTMs)

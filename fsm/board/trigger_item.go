@@ -43,7 +43,7 @@ func OriginOfWork(x *state.Txn) (origin state.Origin) {
 			origin = o
 		}
 	}
-	if x.AtLevel(state.Level5) && x.HasTriggers() {
+	if !depthIgnoresCitations(x) && x.HasTriggers() {
 		if o := x.OriginOfCited(func(l *boardpb.Lease) bool { return wasFinishedByCaller(x, l) }); o.Depth > origin.Depth {
 			return o
 		}
@@ -69,7 +69,7 @@ func wasFinishedByCaller(x *state.Txn, l *boardpb.Lease) bool {
 // inheritDepth is called when the item l is retried. It gives l, which must be a copy, the depth of the item whose job retries
 // it.
 func inheritDepth(x *state.Txn, l *boardpb.Lease) {
-	if !x.AtLevel(state.Level5) || !x.HasTriggers() && l.Lineage == nil {
+	if retriesKeepDepth(x) || !x.HasTriggers() && l.Lineage == nil {
 		return
 	}
 	origin := OriginOfWork(x)
@@ -101,7 +101,7 @@ func isRemovedSource(x *state.Txn, ref *state.Ref) bool {
 	origin := OriginOfWork(x)
 	cause, why := state.ParseRef(origin.Cause)
 	namesCause := why == "" && cause.Kind == ref.Kind && cause.Key == ref.Key
-	if namesCause && ref.Number == 0 && x.AtLevel(state.Level5) {
+	if namesCause && ref.Number == 0 && !causeNeedsVersion(x) {
 		*ref = cause
 	}
 	return x.MayCiteRemoved(*ref, origin.Item)
@@ -110,7 +110,7 @@ func isRemovedSource(x *state.Txn, ref *state.Ref) bool {
 // deletedCause returns the ref of the version that triggered an item, if that version has since been deleted. Otherwise it
 // returns "". The item's input is a copy of that version.
 func deletedCause(x *state.Txn, origin state.Origin) string {
-	if origin.Cause == "" || !x.AtLevel(state.Level5) {
+	if origin.Cause == "" || grantsOmitDeletedCause(x) {
 		return ""
 	}
 	if cause, _ := state.ParseRef(origin.Cause); cause.Kind == state.RefKey && CauseWasDeleted(x.Key(cause.Key), x.Space(cause.Key), cause.Number) {

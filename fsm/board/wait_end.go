@@ -43,8 +43,8 @@ func expireWait(x *state.Txn, id string) {
 			serveAtDeadline(x, w)
 			return
 		}
-		// The answer becomes a timeout. From feature level 3 on, a refusal with an error code stays as it is.
-		if r.Code == boardpb.Code_CODE_UNSPECIFIED || !x.AtLevel(state.Level3) {
+		// The answer becomes a timeout, but a refusal with an error code stays as it is.
+		if r.Code == boardpb.Code_CODE_UNSPECIFIED || refusalsBecomeTimeouts(x) {
 			r.Outcome = boardpb.Outcome_OUTCOME_TIMEOUT
 		}
 		conclude(x, w, r)
@@ -53,10 +53,9 @@ func expireWait(x *state.Txn, id string) {
 
 // serveAtDeadline handles a claim by name that has nothing in its way when its time is up. If one of its keys came free in this
 // same advance of time, Serve will give that key to whoever has waited longest. Otherwise nothing else would ever serve the
-// claim, so it is run here. Such a claim can be left over from below feature level 3, where a claim went on waiting after its
-// own loop had got the key.
+// claim, so it is run here. Such a claim can be left over from an old level; see servesOnlyFreeKeys.
 func serveAtDeadline(x *state.Txn, w *boardpb.Wait) {
-	if !x.AtLevel(state.Level3) {
+	if servesOnlyFreeKeys(x) {
 		return
 	}
 	keys := state.ClaimedKeys(w.Claim)
@@ -94,7 +93,7 @@ func explainAwaited(r *boardpb.Result) (message, hint string) {
 // lock. input is the version that posted the item. There is one exception: the holder of a plain lock may write a value and
 // delete it again under the same lease. Those who wait for that lock never saw an item, so they go on waiting.
 func refuseWaitsFor(x *state.Txn, o *boardpb.Delete, input *boardpb.Entry) {
-	if !x.AtLevel(state.Level3) || o.Generation > 0 && input.GetGeneration() == o.Generation {
+	if strandedClaimsWaitOn(x) || o.Generation > 0 && input.GetGeneration() == o.Generation {
 		return
 	}
 	for _, w := range x.WaitsNaming(o.Key) {
@@ -104,7 +103,7 @@ func refuseWaitsFor(x *state.Txn, o *boardpb.Delete, input *boardpb.Entry) {
 
 // refuseStrandedWaits runs after a change of the board's settings. It ends the waits that could not begin under the new ones.
 func refuseStrandedWaits(x *state.Txn) {
-	if !x.AtLevel(state.Level3) {
+	if strandedClaimsWaitOn(x) {
 		return
 	}
 	for _, w := range x.WaitsOf("") {

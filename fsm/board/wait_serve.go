@@ -17,7 +17,7 @@ import (
 // the last operation of a command, in the same commit. It returns the keys that it has not served, for example because a commit
 // makes at most GrantsPerCommit grants. The caller must pass those to Serve, in further commits, before anything else runs.
 func ServeChanged(x *state.Txn) (rest []string) {
-	if !x.AtLevel(state.Level3) {
+	if servesOnlyFreeKeys(x) {
 		return serveFreeKeys(x, x.ChangedLeases())
 	}
 	// The board has not yet worked through all effects of its commands on other items. All waits are served once it has.
@@ -35,7 +35,7 @@ func ServeChanged(x *state.Txn) (rest []string) {
 
 // Serve answers the claims that wait for some keys, and returns the keys that do not fit into this commit.
 func Serve(x *state.Txn, keys []string) (rest []string) {
-	if !x.AtLevel(state.Level3) {
+	if servesOnlyFreeKeys(x) {
 		return serveFreeKeys(x, keys)
 	}
 	s := server{x: x, patterns: x.PatternWaits(), keys: keys}
@@ -134,7 +134,7 @@ func attempt(x *state.Txn, w *boardpb.Wait, key string) (ok bool) {
 			r = grantToFinish(x, w.Next, key)
 		case w.Next != nil:
 			r = grantOrPassOver(x, w.Next, key, state.Pattern{}, nil)
-		case len(w.Claim.Keys) > 1 && x.AtLevel(state.Level3):
+		case len(w.Claim.Keys) > 1 && !waitsMayGetSomeKeys(x):
 			r = claimAllOrNone(x, w.Claim)
 		default:
 			r = claimNow(x, w.Claim)

@@ -10,7 +10,7 @@ import (
 // serveFreeKeys is Serve below feature level 3: it answers the claims that wait for some keys. Unlike Serve, it goes on
 // to the next key as soon as one is held. If it reaches the limit on grants, it returns the keys that it has not served.
 func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
-	if len(keys) > 1 && x.AtLevel(state.Level2) {
+	if len(keys) > 1 && !servesKeysUnsorted(x) {
 		changed := make([]state.ChangedLease, len(keys))
 		for i, key := range keys {
 			changed[i] = state.ChangedLease{Key: key, Lease: x.Lease(key)}

@@ -139,7 +139,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 			rows[0].Wording = nil
 		}
 	}
-	if l.Posted && b.AtLevel(state.Level3) && inputHeader(b, l) == nil {
+	if l.Posted && !losesInputsSilently(b) && inputHeader(b, l) == nil {
 		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Wording: hint.New("{post $key}", key)})
 	}
 	rows = append(rows, whyDisk(l)...)

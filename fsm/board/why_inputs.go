@@ -89,7 +89,7 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) []WhyRow {
 	case l.Lineage.GetBeganEarly():
 		row.About += "; accept it as it is, or redo it; next time, name that job in its after, or let it accept gaps"
 		row.Wording = hint.New("{retry-outdated $key}", l.Key)
-	case standing == lineage.Invalidated, !b.AtLevel(state.Level7):
+	case standing == lineage.Invalidated, handsOnOutdatedResults(b):
 		row.Wording = hint.New("{retry-done $key}", l.Key)
 	case b.JobWait(l.Key, "").GetLost():
 		row.About += "; accept it as it is, or run it and all its children again"

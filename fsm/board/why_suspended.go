@@ -74,7 +74,7 @@ func whyAwaited(b *state.Board, a *boardpb.Awaited) WhyRow {
 }
 
 // whyAnswers looks at the earlier waits of a job. It names the items that must be retried or finished before a retry of the job
-// can help. Below level 7, it also names the items whose results were sent back, while a wait still keeps those results.
+// can help.
 func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	if l.State == done { // its waits are kept only in case it is redone
 		return nil
@@ -122,10 +122,9 @@ func (w earlierWait) whyItem(b *state.Board, a *boardpb.Awaited) (row WhyRow, ok
 	if w.keepsAnswer {
 		advice = ", and the job has gone on without it; to wait for it anew, retry that first"
 	}
-	// From level 7 on, the board marks the job as outdated instead.
-	wasSentBack := !b.AtLevel(state.Level7) && a.ResultRef != "" && a.ResultRef != item.GetResultRef()
+	wasSentBack := a.ResultRef != "" && a.ResultRef != item.GetResultRef()
 	switch {
-	case w.keepsAnswer && wasSentBack:
+	case waitsKeepSentBackResults(b) && w.keepsAnswer && wasSentBack:
 		return whyOldResult(w.job, a), true
 	case w.mayWaitAnew && item.Cancelled:
 		return WhyRow{What: "awaits", About: a.Item + " is cancelled" + advice, Wording: hint.New("{retry-cancelled $key}", a.Item)}, true
@@ -156,8 +155,8 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			return true
 		}
 		beginsAgain := w.Mended && leaseinfo.MayBeginAnew(w)
-		// GoneOnAt is set if the job has continued after this wait failed. Below level 7, all work since then stays.
-		if beginsAgain && w.GoneOnAt > 0 && !b.AtLevel(state.Level7) {
+		// GoneOnAt is set if the job has continued after this wait failed.
+		if beginsAgain && w.GoneOnAt > 0 && renewedWaitsKeepLaterWork(b) {
 			keptWork = job.NewestWork
 		}
 		// Of the waits that will give the same answer again, only the first gets a row.

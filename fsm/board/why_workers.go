@@ -21,7 +21,7 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		return []WhyRow{row}
 	}
 	needsWorker := l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY && !l.GetQuestion()
-	if !needsWorker || !b.AtLevel(state.Level4) {
+	if !needsWorker || knowsNoWorkers(b) {
 		return nil
 	}
 	crew := attempts.Crew{Board: b}

@@ -181,7 +181,7 @@ func (s *Steps) Run(x *state.Txn) *boardpb.Result {
 // claim runs a step that claims. If the step joins earlier items, it gets only an item under the same budgets as those.
 func (s *Steps) claim(x *state.Txn) (r *boardpb.Result) {
 	with := "" // the key of the item whose budgets the claim must share, if any
-	if s.joins && x.RuleCount() > 0 && x.AtLevel(state.Level5) {
+	if s.joins && x.RuleCount() > 0 && !batchesMixBudgets(x) {
 		with = s.newestKey
 		if s.newestLoop != s.one.Loop {
 			// The batch's last grant, if any, went to another loop. The job's first item may come from a separate claim that waited.

@@ -92,7 +92,7 @@ func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
 // does not check for room: a full board still accepts the result, so it must accept the warning too.
 func noteRepeatedStep(x *state.Txn, l *boardpb.Lease, repeated string, steps []*boardpb.StepValue) {
 	name := cmp.Or(l.RepeatedStep, repeated)
-	if name == "" || !x.AtLevel(state.Level6) {
+	if name == "" || ignoresRepeatedSteps(x) {
 		return
 	}
 	stores := slices.ContainsFunc(steps, func(step *boardpb.StepValue) bool { return len(step.Value) > 0 })

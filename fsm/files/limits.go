@@ -52,7 +52,7 @@ func Count(x *state.Txn, c *boardpb.Command, r *boardpb.Result) {
 		tally(x, m, one, r)
 	}
 	turn(x, m)
-	if x.AtLevel(state.Level2) {
+	if !presenceIgnoresFileWork(x) {
 		m.SeenWallMs = x.Wall()
 	}
 	x.PutMember(m)

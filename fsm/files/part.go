@@ -32,7 +32,7 @@ func shownWithin(f *boardpb.File, o *boardpb.FileView) *boardpb.Result {
 	return r
 }
 
-// seePart records that the loop has viewed the lines in the answer r (feature level 3). The loop has seen the file once its
+// seePart records that the loop has viewed the lines in the answer r. The loop has seen the file once its
 // views have covered, from the top down, all that changed since the version that it knows. Until then, seePart notes in r
 // which lines are left.
 func seePart(x *state.Txn, f *boardpb.File, r *boardpb.Result) {

@@ -28,7 +28,7 @@ func view(x *state.Txn, o *boardpb.FileView) *boardpb.Result {
 	}
 	if f.Deleted || r.File.FromLine <= 1 && len(r.Value) == len(f.Text) {
 		x.SeesFile(f)
-	} else if x.AtLevel(state.Level3) {
+	} else if !seesOnlyWholeFiles(x) {
 		seePart(x, f, r)
 	}
 	noteRead(x, r.Key, f.Version, f.Author)

@@ -243,5 +243,5 @@ func allWait(x *state.Txn, me string) bool {
 			return false
 		}
 	}
-	return !x.AtLevel(state.Level2) || !x.GuestAtWork(waits)
+	return ignoresGuests(x) || !x.GuestAtWork(waits)
 }

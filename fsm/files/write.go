@@ -76,7 +76,7 @@ func strReplace(x *state.Txn, o *boardpb.FileStrReplace) *boardpb.Result {
 	text, r := replaced(f, o)
 	if r != nil {
 		loop := x.Command().Loop
-		if state.SeenVersion(x.FileSeen(loop), f.Number) > 0 && !sees(x, f) && x.AtLevel(state.Level2) {
+		if state.SeenVersion(x.FileSeen(loop), f.Number) > 0 && !sees(x, f) && !failedReplaceOmitsAuthor(x) {
 			_, r.Author = byOthers(f, loop)
 		}
 		return r

@@ -202,7 +202,7 @@ func finish(x *state.Txn, p *boardpb.Phase, generation uint64) *boardpb.Result {
 
 // unsettled refuses to complete a phase with an open conflict, because others would build on a disputed value.
 func unsettled(x *state.Txn, p *boardpb.Phase) (r *boardpb.Result) {
-	if !p.Escalated || !x.AtLevel(state.Level2) {
+	if !p.Escalated || completesDespiteConflicts(x) {
 		return nil
 	}
 	x.OpenConflicts(p.Id, func(c *boardpb.PhaseConflict) {

@@ -89,7 +89,7 @@ func (j askingJob) whyUnawaited(b *state.Board) *boardpb.Result {
 	}
 	r, advice := &boardpb.Result{}, hint.New("{why $key}", j.key)
 	switch {
-	case b.AtLevel(state.Level7) && lineage.IsOutdated(l):
+	case !outdatedJobsUseAnswers(b) && lineage.IsOutdated(l):
 		r.Field, r.Message = fieldWaitOver, name+" is outdated, and uses a new answer only once somebody redoes it"
 		advice = hint.New("{retry-outdated $key}", j.key)
 	case !l.Pending() && (j.mayWaitAnew || !j.hasWaited):

@@ -11,8 +11,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A cancel, retry or edit of many items takes several commits, called steps. From feature level 4 on, the board takes the
-// further steps by itself, and grants no claim until the last one. A worker can then start nothing that a later step would
+// A cancel, retry or edit of many items takes several commits, called steps. The board takes the further steps by itself,
+// and grants no claim until the last one. A worker can then start nothing that a later step would
 // have changed, even if the caller is slow or has gone. The caller still sends a command for each step, as released
 // clients do, but those only fetch the counts that the board has stored (boardpb.Steered).
 //

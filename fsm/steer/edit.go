@@ -76,7 +76,7 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if r := e.checkWaits(l); r != nil {
 		return true, r
 	}
-	if l.Status() == done && x.AtLevel(state.Level4) {
+	if l.Status() == done && !tallyOmitsDone(x) {
 		e.tally.Done++
 	}
 	e.count(l, boardpb.ListedItem_EFFECT_CHANGED)

@@ -46,7 +46,7 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	if r.afresh && (!r.single() || r.onlyForgets(x.Lease(op.Items.Pattern))) {
 		r.anyStatus = true
 	}
-	if x.AtLevel(state.Level5) {
+	if !retryIgnoresOwnItem(x) {
 		r.ownItem = board.OriginOfWork(x).Item
 	}
 	if r.upToRev == 0 {
@@ -74,7 +74,7 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	// A reviewer is a job that may send the result of an item back, by retrying that item. The board parks an item that was sent
 	// back too often. A reviewer that has the item in its After still runs, and may ask for another retry. That retry must be
 	// refused first. Otherwise it would redo the item's dependents, including the reviewer, again and again.
-	if r.x.AtLevel(state.Level6) && leaseinfo.IsParkedForRounds(l) && l.Rev <= r.upToRev {
+	if !redoesBeforeRefusingRound(r.x) && leaseinfo.IsParkedForRounds(l) && l.Rev <= r.upToRev {
 		if refused = r.check(l); refused != nil {
 			return r.skip(refused)
 		}
@@ -143,7 +143,7 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 	if r.from != "" && !r.x.HasStepOrAnswer(l.Key, r.from) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldNoSuchStep}
 	}
-	if l.Status() == done && !r.dependents && r.x.AtLevel(state.Level4) {
+	if l.Status() == done && !r.dependents && !tallyOmitsOutdated(r.x) {
 		defer r.scanSince(r.descended)
 		r.countOutdated(l)
 	}

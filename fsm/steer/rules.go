@@ -39,7 +39,7 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		if !old.Paused || !rule.Paused { // for as long as a pause lasts, the rule says who began it and why
 			rule.Author, rule.Reason, rule.WallMs = board.Caller(x), op.Reason, x.Wall()
 		}
-		if x.AtLevel(state.Level7) {
+		if !rulesLackSetRev(x) {
 			rule.SetRev = x.NextSetRev(version)
 		}
 		x.PutRule(rule)
@@ -51,7 +51,7 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 	}
 	switch {
 	// The command says nothing about being open, or it opens a queue that is open already.
-	case op.Open == nil, *op.Open && old.Open && x.AtLevel(state.Level4):
+	case op.Open == nil, *op.Open && old.Open && !openQueuesOpenAgain(x):
 	case *op.Open:
 		x.QueueOpened(p)
 	default: // the command declares the queue finished

@@ -23,7 +23,7 @@ const (
 
 // Apply runs a command of this package. It returns nil for any other.
 func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
-	if items := selectionOf(c); items != nil && !items.DryRun && x.AtLevel(state.Level4) {
+	if items := selectionOf(c); items != nil && !items.DryRun && !callerSendsEachStep(x) {
 		return begin(x)
 	}
 	return takeStep(x)
@@ -215,7 +215,7 @@ func (s *step) refuse(extraStatus boardpb.ItemStatus) *boardpb.Result {
 	}
 	switch l := s.x.Lease(s.items.Pattern); {
 	// An earlier step has ended the item, and the board's limit on finished items has removed it since.
-	case !s.isItem(l) && s.items.From != "" && s.x.AtLevel(state.Level4):
+	case !s.isItem(l) && s.items.From != "" && !laterStepNeedsItem(s.x):
 		return nil
 	case !s.isItem(l):
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: s.items.Pattern, Field: board.FieldItem}
@@ -245,7 +245,7 @@ func (s *step) walk(each func(key string, status boardpb.ItemStatus) bool) {
 		s.x.ItemKeys(max(prefix, s.items.From), func(key string, status boardpb.ItemStatus) bool {
 			// Skip the locks on paths, which are not items. A lock may have ended with an item that this step has cancelled, and
 			// no step can begin at a lock's key.
-			isLock := state.IsLock(key) && s.x.AtLevel(state.Level4)
+			isLock := state.IsLock(key) && !walksVisitLocks(s.x)
 			inRange := strings.HasPrefix(key, prefix) && (!s.single() || key == prefix)
 			return inRange && (isLock || each(key, status))
 		})

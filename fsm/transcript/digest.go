@@ -100,7 +100,7 @@ func postDigest(x *state.Txn, o *boardpb.PostDigest) *boardpb.Result {
 	}
 	d := &boardpb.Digest{Thread: o.Thread, From: o.From, Through: o.Through, Rows: m.rows, SourceHash: o.SourceHash, Generation: m.height + 1,
 		Evidence: m.evidence[max(0, len(m.evidence)-evidenceMost):], Pinned: o.Pinned, Replaces: m.replaces, ProducedBy: board.Caller(x)}
-	if x.AtLevel(state.Level2) {
+	if !digestsDropEvidenceSilently(x) {
 		d.EvidenceOmitted = m.omitted + uint64(len(m.evidence)-len(d.Evidence))
 	}
 	said := &boardpb.Posted{Digest: d, Message: &boardpb.Message{Desk: desk, Kind: summary, Content: o.Text,

@@ -84,7 +84,7 @@ func Listen(b *state.Board, desk string, at, window uint64) (room Room, r *board
 		room.At = m.Sequence
 	}
 	room.Said = append(room.Said, takenBack(b, room)...)
-	if len(rows) > 0 && b.Invalidations() > 0 && b.AtLevel(state.Level2) {
+	if len(rows) > 0 && b.Invalidations() > 0 && !invalidatedMessagesStand(b) {
 		earliest, latest := revBounds(b, at, rows[0])
 		// An invalidation between the two bounds may have come before the message or after it.
 		if newest := markInvalid(b, room.Said, latest); newest > earliest {

@@ -54,7 +54,7 @@ func NewInboxReader(b *state.Board, q InboxQuery) *InboxReader {
 			job = &boardpb.AttemptRef{Key: held[0].Key}
 		}
 	}
-	if job != nil && b.AtLevel(state.Level4) {
+	if job != nil && !itemsHaveNoMessages(b) {
 		l := b.Lease(job.Key)
 		if generation := cmp.Or(job.Generation, l.GetGeneration()); leaseinfo.OwnerOfAttempt(l, generation) == q.Name {
 			r.Job = &boardpb.AttemptRef{Key: job.Key, Generation: generation}

@@ -20,7 +20,7 @@ const (
 	maxIgnoredBytes = 24
 )
 
-// markers is what the board finds in a message besides its traces, from feature level 2 on.
+// markers is what the board finds in a message besides its traces.
 type markers struct {
 	cited   []uint64 // the messages that it rests on
 	ignored []string // words that look like markers and have no effect

@@ -68,7 +68,7 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 		return r
 	}
 	var found markers
-	if m.Kind == chat && x.AtLevel(state.Level2) {
+	if m.Kind == chat && !readsOnlyTraces(x) {
 		found = readMarkers(x, said)
 		found.flags |= uncounted
 		if found.spoilsMessage() && !state.PostsUncountedMarkers(x) {
@@ -104,7 +104,7 @@ func contentOf(x *state.Txn, o *boardpb.Post) string {
 
 // address notes which item a message comes from, and which items it goes to.
 func address(x *state.Txn, m *boardpb.Message, o *boardpb.Post) *boardpb.Result {
-	if !x.AtLevel(state.Level4) || m.Kind != chat {
+	if itemsHaveNoMessages(x) || m.Kind != chat {
 		return nil
 	}
 	m.ToAll, m.Loop = o.ToAll, x.Command().Loop
@@ -154,7 +154,7 @@ func resolve(x *state.Txn, m *boardpb.Message, o *boardpb.Post) (_ *boardpb.Side
 		self = "" // several sessions may share the name
 	}
 	traces := tracesCiting(citeCap+1, m.Content, x.NextSequence())
-	if x.AtLevel(state.Level2) {
+	if !retractsAllCited(x) {
 		traces = retractFirstOnly(traces, m.Content, x.NextSequence())
 	}
 	mentions, cut := mentionsIn(m.Content, self, func(alias string) string {

@@ -93,7 +93,7 @@ func Project(b *state.Board, q Query) (Page, *boardpb.Result) {
 			page.Oldest = oldest.Digest.From
 		}
 	}
-	if page.Truncated == WindowFull && !q.Raw && b.AtLevel(state.Level2) {
+	if page.Truncated == WindowFull && !q.Raw && !fullPagesOmitDigests(b) {
 		page.addDigests(b, q)
 	}
 	return page, nil

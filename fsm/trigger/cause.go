@@ -97,7 +97,7 @@ func newFirings(x *state.Txn) (firings []*boardpb.Firing) {
 // lineageOf is the lineage for the items of a firing. It names an item as their cause if the event is that item's
 // completion, or the write of its result.
 func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boardpb.Lineage {
-	if !x.AtLevel(state.Level5) {
+	if itemsForgetCause(x) {
 		return nil
 	}
 	v := &boardpb.Lineage{Event: event}
@@ -119,7 +119,7 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 		case sentBack || lineage.OutdatedBy(source) != "":
 			v.Gaps = &boardpb.InputGaps{OutdatedBy: v.CauseItem}
 		// The result has a warning, which passes on to the new items.
-		case x.AtLevel(state.Level6) && lineage.HasDoubtfulResult(source):
+		case !doubtStopsAtTriggers(x) && lineage.HasDoubtfulResult(source):
 			v.Gaps = &boardpb.InputGaps{DoubtfulSource: v.CauseItem}
 		}
 	}

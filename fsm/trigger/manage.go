@@ -83,7 +83,7 @@ func conflicts(x *state.Txn, old, t *boardpb.Trigger) bool {
 	if old.On != t.On || old.Post != t.Post || old.Event != t.Event {
 		return true
 	}
-	return old.MaxDepth != t.MaxDepth && !x.AtLevel(state.Level5)
+	return old.MaxDepth != t.MaxDepth && maxDepthIsFixed(x)
 }
 
 func remove(x *state.Txn, name string) *boardpb.Result {

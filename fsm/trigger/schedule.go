@@ -86,7 +86,7 @@ func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: t.Post + "*", Tally: &boardpb.Tally{}}
 	if old := x.Trigger(t.Name); !proto.Equal(t, old) {
 		t.Progress.ChangedRev = x.Rev()
-		if old != nil && x.AtLevel(state.Level7) {
+		if old != nil && !schedulesLackSetRev(x) {
 			t.Progress.SetRev = x.NextSetRev(old.Version())
 		}
 		r.Tally.Changed = 1

@@ -67,7 +67,7 @@ func NoticeStalls(x *state.Txn) {
 		}
 		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard, "$budget", blankBudget)
 		s := t.Stall
-		if x.AtLevel(state.Level6) {
+		if !stallsGetOneNotice(x) {
 			s.Notices = triggerinfo.NoticesOf(s, x.T())
 		}
 		causeBefore := s.Cause
@@ -75,10 +75,10 @@ func NoticeStalls(x *state.Txn) {
 		s.Reason = t.On + stalledAfterName + words.Replace(stallAdvice[cause])
 		s.CheckTMs = x.T() + min(t.StalledForMs, recheckMs)
 		post := func() bool { return postNotice(x, t, s.Cause, s.Reason) }
-		if x.AtLevel(state.Level6) {
-			triggerinfo.NotifyStall(t, causeBefore, x.T(), post)
-		} else {
+		if stallsGetOneNotice(x) {
 			s.Notified = s.Notified || post()
+		} else {
+			triggerinfo.NotifyStall(t, causeBefore, x.T(), post)
 		}
 		return !x.Budget().Spent()
 	})
@@ -109,7 +109,7 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items trig
 	// A worker that succeeds in another queue does not count in failing, although it fails these items. So if some workers do
 	// not rest, and more items have failed than were postponed, the failures are the better explanation.
 	othersFail := resting < serving && items.Failed > items.Postponed
-	failuresExplainMore := othersFail && x.AtLevel(state.Level6) && fails
+	failuresExplainMore := othersFail && !restsHideFailures(x) && fails
 	workersRest := resting > failing && items.Held == 0 && !failuresExplainMore
 	switch {
 	// Due counts the items that run, or could run without a person's help.

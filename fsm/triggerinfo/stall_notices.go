@@ -11,7 +11,7 @@ import (
 // A stall is a time in which a queue has work but completes nothing. A trigger on stalls posts an item, the notice, once a stall has
 // lasted for the trigger's time, StalledForMs.
 //
-// From feature level 6 on, the same stall can get further notices: for a new cause, or for new work, once that has lasted for the
+// The same stall can get further notices: for a new cause, or for new work, once that has lasted for the
 // trigger's time too. Each cause is reported only once, so causes that alternate post nothing more. Notices about new work come at
 // growing intervals, so a trickle of work does not flood the reader.
 
