@@ -1,8 +1,13 @@
 package board
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // This file names the rules that only older feature levels have. They stay so that an old log replays as it ran.
@@ -35,6 +40,19 @@ func everyDoneItemIsWork(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 
 // reviewersNeedJobWaits tells whether a job that sends a result back counts as its reviewer only on a board where jobs wait.
 func reviewersNeedJobWaits(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
+
+func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {
+	row := WhyRow{What: "outdated", About: fmt.Sprintf("its wait %q keeps a result of %s that was sent back", a.Name, a.Item)}
+	if l.State != held && !l.Cancelled { // otherwise the suggested command would be refused
+		row.Wording = hint.New("{retry-afresh $key}", l.Key)
+	}
+	return row
+}
+
+// Reopen makes a done item claimable again.
+func Reopen(x *state.Txn, o *boardpb.Reopen) *boardpb.Result {
+	return requeueOne(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DONE, o.IfGeneration)
+}
 
 // Rules that ended with level 6.
 
@@ -134,6 +152,19 @@ func invalidatingNeedsWholeBoard(cluster *boardpb.ClusterRecord) bool {
 	return cluster.Level < state.Level4
 }
 
+// restoredDelay is when the delay that an item was posted or edited with ends in this cluster's board time, or 0.
+// Only wall time connects the two clusters. The pause after a failed attempt is over. This is the rule below feature level 4.
+func restoredDelay(x *state.Txn, l *boardpb.Lease) int64 {
+	posted := inputHeader(x, l)
+	if l.DelayMs == 0 || l.Attempts > 0 && triedItemsLoseDelay(x) || posted == nil {
+		return 0
+	}
+	if left := l.DelayMs - max(0, x.Wall()-posted.WallMs); left > 0 {
+		return x.T() + left
+	}
+	return 0
+}
+
 // Rules that ended with level 3.
 
 // postsOverFinishedClaims tells whether a set may post an item that can never run, because its key was claimed by name and finished.
@@ -208,6 +239,77 @@ func strandedClaimsWaitOn(x *state.Txn) bool { return !x.AtLevel(state.Level3) }
 // waitsMayGetSomeKeys tells whether a waiting claim of several keys may keep the first ones although a later one is refused.
 func waitsMayGetSomeKeys(x *state.Txn) bool { return !x.AtLevel(state.Level3) }
 
+// serveFreeKeys is Serve below feature level 3: it answers the claims that wait for some keys. Unlike Serve, it goes on
+// to the next key as soon as one is held. If it reaches the limit on grants, it returns the keys that it has not served.
+func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
+	if len(keys) > 1 && !servesKeysUnsorted(x) {
+		changed := make([]state.ChangedLease, len(keys))
+		for i, key := range keys {
+			changed[i] = state.ChangedLease{Key: key, Lease: x.Lease(key)}
+		}
+		keys = byUrgency(changed)
+	}
+	var patterns []state.Pattern // those that claims wait for
+	patternsStale := true
+	many := len(keys) > manyKeys
+	grants := 0
+	for i, key := range keys {
+		if grants == state.GrantsPerCommit {
+			return keys[i:]
+		}
+		if many && !x.AwaitedByName(key) {
+			if patternsStale {
+				patterns = awaitedPatterns(x)
+				patternsStale = false
+			}
+			// Skip a key that is not in the queue (its position is 0), or that no awaited pattern matches.
+			if x.Lease(key).GetQueuePos() == 0 || !slices.ContainsFunc(patterns, func(p state.Pattern) bool { return p.Match(key) }) {
+				continue
+			}
+		}
+		x.Waiting(key, func(w *boardpb.Wait) bool {
+			l := x.Lease(key)
+			if l.GetState() == held {
+				return false
+			}
+			// A claim of a pattern's next item (w.Next) can take the key only if the key is in the queue and matches.
+			if w.Next != nil && (l.GetQueuePos() == 0 || !matches(w.Next.Pattern, key)) {
+				return true
+			}
+			if attempt(x, w, key) {
+				grants++
+				patternsStale = true // the grant has ended a wait
+			}
+			return true
+		})
+	}
+	return nil
+}
+
+// Above manyKeys keys, serveFreeKeys first compares each key with the distinct patterns of the waits. That changes no
+// answer. It keeps the cost of a large post from growing with its items times the idle workers.
+const manyKeys = 16
+
+func awaitedPatterns(x *state.Txn) (patterns []state.Pattern) {
+	seen := map[string]bool{}
+	for _, w := range x.WaitsOf("") { // "" stands for all loops
+		if w.Next != nil && !seen[w.Next.Pattern] {
+			p, _ := state.ParsePattern(w.Next.Pattern)
+			patterns = append(patterns, p)
+			seen[w.Next.Pattern] = true
+		}
+	}
+	return patterns
+}
+
+// CheckOldCap returns the refusal that feature levels 1 and 2 give to a command for which exceedsOldCap is true, or nil.
+func CheckOldCap(c *boardpb.Command) *boardpb.Result {
+	if s := cmp.Or(c.GetBoardCreate().GetSettings(), c.GetBoardSet().GetSettings()); exceedsOldCap(s) {
+		return Explain(bad("max_board_bytes", "%d, at most %d", s.MaxBoardBytes, state.MaxBoardBytes))
+	}
+	return nil
+}
+
 // Rules that ended with level 2.
 
 // onceConflictsLookOrdinary tells whether a conflict on a key that is written once does not say that no version will do.
@@ -281,3 +383,53 @@ func readNotesOmitReaders(x *state.Txn) bool { return !x.AtLevel(state.Level2) }
 
 // servesKeysUnsorted tells whether waiting claims get keys in the order in which they come, instead of the most urgent first.
 func servesKeysUnsorted(x *state.Txn) bool { return !x.AtLevel(state.Level2) }
+
+// scanNext is the rule of feature level 1: it looks at ClaimScan items, and says where to go on.
+func scanNext(x *state.Txn, o *boardpb.ClaimNext, p state.Pattern, spaces []*state.Space) *boardpb.Result {
+	q := newQueue(x, spaces, o.After)
+	for range state.ClaimScan {
+		space, key := q.pop()
+		if key == "" {
+			return nothing(x, p, spaces, 0) // the whole queue was seen
+		}
+		if p.Match(key) {
+			return grant(x, space, key, x.Lease(key), o.DurationMs)
+		}
+	}
+	return nothing(x, p, spaces, q.at)
+}
+
+// queue is the queues of several namespaces as one, in the order of their positions,
+// which are those of the board.
+type queue struct {
+	x      *state.Txn
+	spaces []*state.Space
+	pos    []uint64 // the next item of each; 0: none
+	key    []string
+	at     uint64 // of the item taken last
+}
+
+func newQueue(x *state.Txn, spaces []*state.Space, after uint64) *queue {
+	q := &queue{x: x, spaces: spaces, pos: make([]uint64, len(spaces)), key: make([]string, len(spaces))}
+	for i, s := range spaces {
+		q.pos[i], q.key[i] = x.NextQueued(s, after)
+	}
+	return q
+}
+
+// pop takes the first item; an empty key says that there is none.
+func (q *queue) pop() (*state.Space, string) {
+	first := -1
+	for i, pos := range q.pos {
+		if pos > 0 && (first < 0 || pos < q.pos[first]) {
+			first = i
+		}
+	}
+	if first < 0 {
+		return nil, ""
+	}
+	key := q.key[first]
+	q.at = q.pos[first]
+	q.pos[first], q.key[first] = q.x.NextQueued(q.spaces[first], q.at)
+	return q.spaces[first], key
+}

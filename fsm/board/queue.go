@@ -56,21 +56,6 @@ func FreeCandidateFor(x *state.Txn, o *boardpb.ClaimNext, principal string) (fre
 	return freed
 }
 
-// scanNext is the rule of feature level 1: it looks at ClaimScan items, and says where to go on.
-func scanNext(x *state.Txn, o *boardpb.ClaimNext, p state.Pattern, spaces []*state.Space) *boardpb.Result {
-	q := newQueue(x, spaces, o.After)
-	for range state.ClaimScan {
-		space, key := q.pop()
-		if key == "" {
-			return nothing(x, p, spaces, 0) // the whole queue was seen
-		}
-		if p.Match(key) {
-			return grant(x, space, key, x.Lease(key), o.DurationMs)
-		}
-	}
-	return nothing(x, p, spaces, q.at)
-}
-
 // claimedSpaces is leasedSpaces for the pattern of a claim, which mostly came before.
 func claimedSpaces(x *state.Txn, p state.Pattern) ([]*state.Space, *boardpb.Result) {
 	if spaces := x.ClaimedSpaces(p); len(spaces) > 0 {
@@ -124,41 +109,6 @@ func readyBelow(x *state.Txn, pattern string) string {
 		}
 	}
 	return ""
-}
-
-// queue is the queues of several namespaces as one, in the order of their positions,
-// which are those of the board.
-type queue struct {
-	x      *state.Txn
-	spaces []*state.Space
-	pos    []uint64 // the next item of each; 0: none
-	key    []string
-	at     uint64 // of the item taken last
-}
-
-func newQueue(x *state.Txn, spaces []*state.Space, after uint64) *queue {
-	q := &queue{x: x, spaces: spaces, pos: make([]uint64, len(spaces)), key: make([]string, len(spaces))}
-	for i, s := range spaces {
-		q.pos[i], q.key[i] = x.NextQueued(s, after)
-	}
-	return q
-}
-
-// pop takes the first item; an empty key says that there is none.
-func (q *queue) pop() (*state.Space, string) {
-	first := -1
-	for i, pos := range q.pos {
-		if pos > 0 && (first < 0 || pos < q.pos[first]) {
-			first = i
-		}
-	}
-	if first < 0 {
-		return nil, ""
-	}
-	key := q.key[first]
-	q.at = q.pos[first]
-	q.pos[first], q.key[first] = q.x.NextQueued(q.spaces[first], q.at)
-	return q.spaces[first], key
 }
 
 func addCounts(sum, c *boardpb.NamespaceCounts) {

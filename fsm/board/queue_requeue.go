@@ -31,11 +31,6 @@ func itemToRequeue(x *state.Txn, key string, status boardpb.ItemStatus, generati
 	}
 }
 
-// Reopen makes a done item claimable again.
-func Reopen(x *state.Txn, o *boardpb.Reopen) *boardpb.Result {
-	return requeueOne(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DONE, o.IfGeneration)
-}
-
 // Unpark makes a parked item claimable again and resets its count of attempts, or ends the delay of a delayed item.
 func Unpark(x *state.Txn, o *boardpb.Unpark) *boardpb.Result {
 	if o.Delayed {

@@ -161,19 +161,6 @@ func endAll(x *state.Txn) {
 	CountIdle(x)
 }
 
-// restoredDelay is when the delay that an item was posted or edited with ends in this cluster's board time, or 0.
-// Only wall time connects the two clusters. The pause after a failed attempt is over. This is the rule below feature level 4.
-func restoredDelay(x *state.Txn, l *boardpb.Lease) int64 {
-	posted := inputHeader(x, l)
-	if l.DelayMs == 0 || l.Attempts > 0 && triedItemsLoseDelay(x) || posted == nil {
-		return 0
-	}
-	if left := l.DelayMs - max(0, x.Wall()-posted.WallMs); left > 0 {
-		return x.T() + left
-	}
-	return 0
-}
-
 func checkPart(o *boardpb.RestorePart) *boardpb.Result {
 	switch {
 	case o.Restore == "" || len(o.Restore) > state.MaxOpaque:

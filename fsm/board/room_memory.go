@@ -1,7 +1,6 @@
 package board
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -119,11 +118,3 @@ func exceedsOldCap(s *boardpb.BoardSettings) bool {
 }
 
 func mebibytes(n uint64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
-
-// CheckOldCap returns the refusal that feature levels 1 and 2 give to a command for which exceedsOldCap is true, or nil.
-func CheckOldCap(c *boardpb.Command) *boardpb.Result {
-	if s := cmp.Or(c.GetBoardCreate().GetSettings(), c.GetBoardSet().GetSettings()); exceedsOldCap(s) {
-		return Explain(bad("max_board_bytes", "%d, at most %d", s.MaxBoardBytes, state.MaxBoardBytes))
-	}
-	return nil
-}

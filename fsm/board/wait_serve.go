@@ -197,3 +197,8 @@ func byUrgency(changed []state.ChangedLease) []string {
 	})
 	return namesOf(items, func(it item) string { return it.key })
 }
+
+func matches(pattern, key string) bool {
+	p, _ := state.ParsePattern(pattern) // checked when it was claimed
+	return p.Match(key)
+}

@@ -187,14 +187,6 @@ func whySameAnswer(l *boardpb.Lease, w *boardpb.JobWait) WhyRow {
 	return WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: hint.New("{retry-afresh $key}", l.Key)}
 }
 
-func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {
-	row := WhyRow{What: "outdated", About: fmt.Sprintf("its wait %q keeps a result of %s that was sent back", a.Name, a.Item)}
-	if l.State != held && !l.Cancelled { // otherwise the suggested command would be refused
-		row.Wording = hint.New("{retry-afresh $key}", l.Key)
-	}
-	return row
-}
-
 // whyFamily makes the rows about an item's children, and about the jobs that have the item as a child or wait for it.
 func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	children, unfinished, failed := 0, 0, 0
