@@ -37,7 +37,7 @@ func judgesWholeWorkers(b Board) bool { return !b.AtLevel(state.Level5) }
 // redrawsCountAsSilence tells whether a job that only redraws a progress bar seems to have printed nothing.
 func redrawsCountAsSilence(x *state.Txn) bool { return !x.AtLevel(state.Level5) }
 
-// These rules serve old logs and clusters at feature level 4. There, a failing worker backs off in only three cases: another
+// The functions below are the rules of judgesWholeWorkers. There, a failing worker backs off in only three cases: another
 // worker of the queue is not failing, agents or scripts complete items, or the worker has asked to back off even when it is alone.
 // A streak records a worker's failures since its last success, and a probe is an item that it gets while it backs off.
 
@@ -91,15 +91,15 @@ func endAtLevel4(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Ending) {
 		if isWorker {
 			forget(x, x.FailureStreak(loop))
 		}
-		noteSuccess(x, l.Key, isWorker)
+		noteSuccessAtLevel4(x, l.Key, isWorker)
 	case e.Failed && isWorker:
-		extendStreak(x, l, loop)
+		extendStreakAtLevel4(x, l, loop)
 	}
 }
 
-// noteSuccess tells the failing workers that an item of their queue can be done. It stores the time of the success only
+// noteSuccessAtLevel4 tells the failing workers that an item of their queue can be done. It stores the time of the success only
 // for agents, scripts and older workers, because the board has no other sign that those serve the queue.
-func noteSuccess(x *state.Txn, key string, byWorker bool) {
+func noteSuccessAtLevel4(x *state.Txn, key string, byWorker bool) {
 	x.FailureStreaks(func(s *boardpb.FailureStreak) {
 		timeIsOld := !byWorker && (s.OthersTMs == 0 || x.T()-s.OthersTMs >= firstPauseMs)
 		isFirstSuccess := isSuspect(s) && !s.OthersSucceeded
@@ -114,7 +114,7 @@ func noteSuccess(x *state.Txn, key string, byWorker bool) {
 	})
 }
 
-func extendStreak(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
+func extendStreakAtLevel4(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	s := proto.CloneOf(x.FailureStreak(loop))
 	if s == nil {
 		s = &boardpb.FailureStreak{Worker: state.WorkerOf(loop), Pattern: loop.Process.Pattern}

@@ -49,7 +49,7 @@ func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {
 	return row
 }
 
-// Reopen makes a done item claimable again.
+// Reopen makes a done item claimable again. Only old logs and clients have this operation, which retry has replaced.
 func Reopen(x *state.Txn, o *boardpb.Reopen) *boardpb.Result {
 	return requeueOne(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DONE, o.IfGeneration)
 }

@@ -31,7 +31,8 @@ func itemToRequeue(x *state.Txn, key string, status boardpb.ItemStatus, generati
 	}
 }
 
-// Unpark makes a parked item claimable again and resets its count of attempts, or ends the delay of a delayed item.
+// Unpark makes a parked item claimable again and resets its count of attempts, or ends the delay of a delayed item. The
+// HTTP gateway sends it for the latter. For a parked item, retry has replaced it.
 func Unpark(x *state.Txn, o *boardpb.Unpark) *boardpb.Result {
 	if o.Delayed {
 		return requeueOne(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DELAYED, o.IfGeneration)
