@@ -15,6 +15,9 @@ const (
 	firstPauseMs     = 1000
 	longestPauseMs   = 60_000
 	defaultRideOutMs = 1_800_000 // at most
+
+	// workPerWait is how many times longer a worker with --until-empty must have worked than it waits for outages.
+	workPerWait = 10
 )
 
 // Crew is the workers of a board. It lists them on first use and caches the list, so it is valid only for one decision or
@@ -111,63 +114,83 @@ func (c *Crew) Condition(items state.Pattern) (serving, failing, resting int) {
 	return serving, failing, resting
 }
 
-// rideOutMs is how long a worker waits while everybody fails. manyFailed says that many different items have failed. If only a few
-// have, bad items are likelier than an outage. In that case the worker waits only if its user has set a ride-out, and with
-// --until-empty only briefly.
-func (c *Crew) rideOutMs(worker *boardpb.Loop, manyFailed bool) int64 {
-	policy, h := worker.Process.Policy, c.Board.FailureStreak(worker).GetHistory()
-	// A worker earns patience by working: the time from its first success to its last, without the outages.
-	earned := h.GetLastSuccessTMs() - h.GetFirstSuccessTMs() - h.GetWaitedMs()
-	// A script may be waiting for a worker with --until-empty to exit, so that worker earns far less. Older workers send no policy,
-	// and are treated the same.
-	if policy == nil || policy.UntilEmpty {
-		earned = earned/10 - h.GetWaitedMs()
+// rideOutMs is the length of a worker's ride-out after many different items have failed, which looks like an outage.
+func (c *Crew) rideOutMs(worker *boardpb.Loop) int64 {
+	if setsRideOut(worker) {
+		return worker.Process.Policy.GetRideOutMs()
 	}
-	switch {
-	case manyFailed && !setsRideOut(worker):
-		return min(earned, defaultRideOutMs)
-	case !manyFailed && policy.GetUntilEmpty():
-		return min(earned, policy.GetRideOutMs())
-	}
-	return policy.GetRideOutMs()
+	return min(c.earnedWaitMs(worker), defaultRideOutMs)
 }
 
+// rideOutForFewFailuresMs is the length of a worker's ride-out after only a few items have failed. Bad items are then likelier than
+// an outage, so the worker waits only if its user has set a ride-out.
+func (c *Crew) rideOutForFewFailuresMs(worker *boardpb.Loop) int64 {
+	policy := worker.Process.Policy
+	setMs := policy.GetRideOutMs() // 0 if the user has set none
+	if policy.GetUntilEmpty() {
+		// A run often ends with a few bad items, and they must not keep the worker from exiting for long.
+		return min(c.earnedWaitMs(worker), setMs)
+	}
+	return setMs
+}
+
+// earnedWaitMs is how long a worker's past successes justify waiting for an outage to end. The longer it has worked, the likelier
+// it is that its failures come from an outage, and not from a wrong set-up. The result may be negative, which means no wait.
+func (c *Crew) earnedWaitMs(worker *boardpb.Loop) int64 {
+	history := c.Board.FailureStreak(worker).GetHistory()
+	waitedMs := history.GetWaitedMs() // in earlier outages
+	workedMs := history.GetLastSuccessTMs() - history.GetFirstSuccessTMs() - waitedMs
+
+	// A script may be waiting for a worker with --until-empty to exit, and a worker that sends no policy may be such a one. So all
+	// its waits together get only a small share of the time that it has worked.
+	policy := worker.Process.Policy
+	if mayBeAwaited := policy == nil || policy.UntilEmpty; mayBeAwaited {
+		return workedMs/workPerWait - waitedMs
+	}
+	return workedMs
+}
+
+// setsRideOut tells whether a worker's user has chosen the length of its ride-out, which may be 0.
 func setsRideOut(worker *boardpb.Loop) bool {
 	return worker.Process.Policy != nil && worker.Process.Policy.RideOutMs != nil
 }
 
-// rideOutLeftMs is what is left of the ride-out of a failing slot or worker, whose streak is s. If it has seen others do
-// better, it gets the whole default time even if it has never succeeded itself.
+// rideOutLeftMs is what is left of the ride-out of a failing slot or worker, whose streak is s.
 func (c *Crew) rideOutLeftMs(worker *boardpb.Loop, s *boardpb.FailureStreak) int64 {
-	const manyFailed = true
-	ms := c.rideOutMs(worker, manyFailed)
-	if s.OthersTMs > 0 && !setsRideOut(worker) {
-		ms = defaultRideOutMs
+	lengthMs := c.rideOutMs(worker)
+	// The successes of others show that the items can be done, so the worker need not have earned its wait.
+	if othersDidBetter := s.OthersTMs > 0; othersDidBetter && !setsRideOut(worker) {
+		lengthMs = defaultRideOutMs
 	}
-	began := s.BackOffTMs
-	if whole := c.Board.FailureStreak(worker); isFailing(whole) { // its slots get no second ride-out
-		began = min(began, whole.BackOffTMs)
+	beganTMs := s.BackOffTMs
+	// A slot that begins to fail after its whole worker did gets no ride-out of its own.
+	if whole := c.Board.FailureStreak(worker); isFailing(whole) {
+		beganTMs = min(beganTMs, whole.BackOffTMs)
 	}
-	// Each sign that others do better (OthersTMs) starts the ride-out anew.
-	endTMs := max(began, s.OthersTMs) + ms
-	return max(0, endTMs-c.Board.T())
+	// Each sign that others do better starts the ride-out anew.
+	beganTMs = max(beganTMs, s.OthersTMs)
+	return max(0, beganTMs+lengthMs-c.Board.T())
 }
 
-// spares tells whether a failing slot or worker, whose streak is s, should save the attempts of an item. It should while
-// the item may still succeed: because the outage may end, or because a healthier slot or worker can take the item.
+// spares tells whether a slot or worker, whose streak is s, should leave an item alone so as not to use up its attempts. A failing
+// one should while the item may still succeed: because the outage may end, or because a healthier slot or worker can take the item.
 func (c *Crew) spares(worker *boardpb.Loop, s *boardpb.FailureStreak, key string) bool {
-	switch {
-	case !isFailing(s):
+	if !isFailing(s) {
 		return false
-	case c.rideOutLeftMs(worker, s) > 0:
+	}
+	if c.rideOutLeftMs(worker, s) > 0 {
 		return true
-	case isHurried(worker, c.Board.Lease(key)) && c.Board.T() >= max(s.BackOffTMs, s.OthersTMs)+retryWaitMs:
+	}
+	// The ride-out is over, so only a healthier slot or worker is worth waiting for.
+	waitedMs := c.Board.T() - max(s.BackOffTMs, s.OthersTMs)
+	if isHurried(worker, c.Board.Lease(key)) && waitedMs >= retryWaitMs {
 		return false
 	}
 	if isOfSlot := s.History == nil; isOfSlot && hasSlotBelow(c.Board, worker, backOffAfter) {
-		return true
+		return true // another slot of the same worker is healthy
 	}
-	return c.find(key, func(m member) bool { return !m.unfit }) != nil
+	isHealthy := func(m member) bool { return !m.unfit }
+	return c.find(key, isHealthy) != nil
 }
 
 // isHurried tells whether an item waits only briefly for a better slot. That is so with a ride-out of 0, and for an item
@@ -176,49 +199,70 @@ func isHurried(worker *boardpb.Loop, l *boardpb.Lease) bool {
 	return l.GetLineage().GetParentPoster() != "" || setsRideOut(worker) && worker.Process.Policy.GetRideOutMs() == 0
 }
 
+// backsOff tells whether a slot or worker, whose streak is s, gets only probes while key is the next item. A failing one does as long
+// as it spares that item, or always if its user has asked it to back off even when nobody does better.
 func (c *Crew) backsOff(worker *boardpb.Loop, s *boardpb.FailureStreak, key string) bool {
 	return isFailing(s) && worker.Process.BacksOffAlone || c.spares(worker, s, key)
 }
 
-// outageWaitMs is how much longer a worker should leave an item alone because there may be an outage. It applies to a worker that
-// does not back off yet, and to an item that has failed since the last success of any worker. last says that the item's next attempt
-// is its last. Without this wait, an outage in a fleet of small workers or in a trickle of items would use up all attempts before any
-// one worker had failed five items.
+// outageWaitMs is how much longer a worker that does not back off yet should leave a failed item alone, because there may be an
+// outage. The item need not wait if that is 0 or less. last says that the item's next attempt is its last.
+//
+// Without this wait, an outage in a fleet of small workers or in a trickle of items would use up all attempts before any one worker
+// had failed enough items to back off.
 func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) int64 {
-	mine := c.Board.FailureStreak(worker)
-	if isFailing(mine) || !last && mine.GetFailures() == 0 {
-		return 0
+	own := c.Board.FailureStreak(worker)
+	if isFailing(own) {
+		return 0 // it backs off, so spares decides
 	}
-	failed, succeededTMs := map[string]bool{}, int64(0)
-	for _, m := range c.list() {
-		if h := m.record.GetHistory(); h != nil && m.pattern.Match(l.Key) {
-			succeededTMs = max(succeededTMs, h.LastBeganTMs)
-			// The failures of a worker that is probably broken prove no outage. That is a worker that fails while others succeed, or one
-			// that has never succeeded while the asking worker has no failures.
-			if !m.record.FailsAlone && (h.LastSuccessTMs > 0 || mine.GetFailures() > 0) {
-				for _, key := range m.record.Keys {
-					failed[key] = true
-				}
-			}
-		}
+	hasFailed := own.GetFailures() > 0
+	if !last && !hasFailed {
+		return 0 // the worker seems healthy, and the item can afford a failure
 	}
-	first := firstFailure(l, succeededTMs)
+	failedItems, healthyTMs := c.signsOfOutage(l.Key, hasFailed)
+	first := firstFailure(l, healthyTMs)
 	if first == nil {
+		return 0 // some job has succeeded since the item failed
+	}
+
+	var waitMs int64
+	switch manyFailed := failedItems >= backOffAfter; {
+	case manyFailed && last:
+		waitMs = c.rideOutMs(worker)
+	// An attempt that the item can spare tests whether the outage is over. The items' places in the queue spread those tests from
+	// 1 s to 17 minutes, so that one of them comes soon after the end.
+	case manyFailed:
+		waitMs = min(c.rideOutMs(worker), firstPauseMs<<(l.QueuePos%11))
+	// The item itself may be bad. So only its last attempt waits, and only if it has never failed while other jobs succeeded.
+	case last && first == firstFailure(l, 0):
+		waitMs = c.rideOutForFewFailuresMs(worker)
+	default:
 		return 0
 	}
-	manyFailed := len(failed) >= backOffAfter
-	if !manyFailed {
-		// The item itself may be bad. So only its last attempt waits, and only if all its failures came after the last success.
-		waits := last && first == firstFailure(l, 0)
-		if !waits {
-			return 0
+	return first.EndedTMs + waitMs - c.Board.T()
+}
+
+// signsOfOutage looks at all workers whose patterns match a key. failedItems counts the different items in their streaks, and
+// healthyTMs is when the latest of their successful jobs began. askerHasFailed says that the worker which asks has failures too.
+func (c *Crew) signsOfOutage(key string, askerHasFailed bool) (failedItems int, healthyTMs int64) {
+	failed := map[string]bool{}
+	for _, m := range c.list() {
+		history := m.record.GetHistory()
+		if history == nil || !m.pattern.Match(key) {
+			continue
+		}
+		healthyTMs = max(healthyTMs, history.LastBeganTMs)
+		// The failures of a broken worker prove no outage. A worker seems broken if it fails while others succeed, or if it has never
+		// succeeded and the one that asks has no trouble.
+		hasSucceeded := history.LastSuccessTMs > 0
+		if seemsBroken := m.record.FailsAlone || !hasSucceeded && !askerHasFailed; seemsBroken {
+			continue
+		}
+		for _, item := range m.record.Keys {
+			failed[item] = true
 		}
 	}
-	ms := c.rideOutMs(worker, manyFailed)
-	if !last { // the spare attempts are spread from 1 s to 17 minutes, so that one of them finds the outage's end
-		ms = min(ms, firstPauseMs<<(l.QueuePos%11))
-	}
-	return first.EndedTMs + ms - c.Board.T()
+	return len(failed), healthyTMs
 }
 
 // firstFailure returns the oldest attempt whose job failed after afterTMs, or nil. It ignores an attempt that seems to have ended later
@@ -242,17 +286,19 @@ func (c *Crew) runningProbe(s *boardpb.FailureStreak) *boardpb.Lease {
 	return nil
 }
 
-// pauseMs is the time until the next probe. A probe that runs twice as long as the last failure took is likely to
-// succeed, so the next one need not wait for its end.
+// pauseMs is the time until the next probe of a slot or worker, whose streak is s. The pause counts from the last failure, and
+// doubles with each failed probe up to longestMs.
 func (c *Crew) pauseMs(s *boardpb.FailureStreak, longestMs int64) int64 {
-	from := s.TMs
-	if l := c.runningProbe(s); l != nil {
-		from = l.AcquiredTMs + max(2*s.RanMs, askAgainMs)
+	dueTMs := s.TMs
+	// A probe that runs twice as long as the last failure took is likely to succeed, so the next one need not wait for its end.
+	if probe := c.runningProbe(s); probe != nil {
+		dueTMs = probe.AcquiredTMs + max(2*s.RanMs, askAgainMs)
 	}
 	if s.Probes > 0 {
-		from += min(int64(firstPauseMs)<<min(s.Probes-1, 16), longestMs)
+		doublings := min(s.Probes-1, 16) // so that the shift cannot overflow
+		dueTMs += min(int64(firstPauseMs)<<doublings, longestMs)
 	}
-	return max(0, from-c.Board.T())
+	return max(0, dueTMs-c.Board.T())
 }
 
 // Health says how a worker fares, for those who watch it.
