@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/fsm/attempts"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -165,7 +164,10 @@ func TestASlowSlotHoldsBackOnlyUntriedItemsOnceItsTimeIsUp(t *testing.T) {
 		a.ends("fail", got)
 	}
 	a.gets(boardpb.FieldSlotPaused)
-	name := attempts.SlotName(a.board().Loop(a.loop), 0)
+	name := state.WorkerOf(a.board().Loop(a.loop)) + "#0"
+	if a.board().StreakNamed(name) == nil {
+		t.Fatalf("the slot has no record under %q", name)
+	}
 	a.must("op loop_close {}")
 	if left := a.board().StreakNamed(name); left != nil {
 		t.Fatalf("the record outlives its worker: %v", left)

@@ -93,7 +93,7 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	// The common case ends early: nobody backs off, and the first item has had no attempt.
 	mayBackOff := isFailing(worker) || isFailing(slot)
 	if RetryForMs(loop) > 0 {
-		mayBackOff = SlotOf(x, loop, loop.Process.GetSlot()).HoldsBack(claim.First)
+		mayBackOff = retrySlotOf(x, loop, loop.Process.GetSlot()).holdsBack(claim.First)
 	}
 	if !mayBackOff && len(x.Lease(claim.First).Previous) == 0 {
 		return Choice{Key: claim.First}
@@ -106,7 +106,7 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	// The worker's streak holds back only a slot that has failed too, or a worker's only slot. A slot whose last job has succeeded goes
 	// on: among many slots, five bad items in a row are common.
 	slotHasFailed := slot != nil
-	isOnlySlot := slotsOf(loop) == 0
+	isOnlySlot := separateSlots(loop) == 0
 	if (slotHasFailed || isOnlySlot) && c.backsOff(loop, worker, claim.First) {
 		c.probes = append(c.probes, worker)
 	}

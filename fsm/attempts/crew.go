@@ -65,13 +65,13 @@ func failsEverywhere(b Board, worker *boardpb.Loop) bool {
 		h.addSlowSlots(b, worker)
 		return h.BacksOff
 	}
-	return isFailing(b.FailureStreak(worker)) || slotsOf(worker) > 0 && !hasSlotBelow(b, worker, backOffAfter)
+	return isFailing(b.FailureStreak(worker)) || separateSlots(worker) > 0 && !hasSlotBelow(b, worker, backOffAfter)
 }
 
 // hasSlotBelow tells whether any slot of a worker has failed fewer than that many items in a row.
 func hasSlotBelow(b Board, worker *boardpb.Loop, strikes uint32) bool {
-	for slot := range slotsOf(worker) {
-		if b.StreakNamed(SlotName(worker, slot)).GetStrikes() < strikes {
+	for slot := range separateSlots(worker) {
+		if b.StreakNamed(slotStreakName(worker, slot)).GetStrikes() < strikes {
 			return true
 		}
 	}
@@ -330,8 +330,8 @@ func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
 		h.PauseMs, h.RidesOutMs = c.pauseMs(s, longestPauseMs), c.rideOutLeftMs(worker, s)
 		return h
 	}
-	for slot := range slotsOf(worker) {
-		if s := c.Board.StreakNamed(SlotName(worker, slot)); backsOff(s) {
+	for slot := range separateSlots(worker) {
+		if s := c.Board.StreakNamed(slotStreakName(worker, slot)); backsOff(s) {
 			h.FailingSlots = append(h.FailingSlots, slot)
 			if len(h.FailingSlots) == 1 {
 				h.Streak, h.PauseMs = s, c.pauseMs(s, longestPauseMs)

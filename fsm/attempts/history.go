@@ -8,7 +8,13 @@ import (
 
 // Board is a Txn or a View, so that a read explains a decision by the rule that makes it.
 type Board interface {
-	RetryBoard
+	T() int64
+	Lease(key string) *boardpb.Lease
+	Loop(id string) *boardpb.Loop
+	FairGroup(key string) string
+	StreakNamed(name string) *boardpb.FailureStreak
+	FailureStreak(*boardpb.Loop) *boardpb.FailureStreak
+	Workers(each func(*boardpb.Loop))
 	AtLevel(level uint32) bool
 	AttemptLog(key string, generation uint64) *boardpb.AttemptLog
 }

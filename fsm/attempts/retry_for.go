@@ -17,16 +17,16 @@ const askAtOnceMs = 10
 
 // chooseWithRetryFor takes the first item that waits neither for the slot's pause nor for a better slot.
 func (c *chooser) chooseWithRetryFor() {
-	slot := SlotOf(c.x, c.loop, c.loop.Process.GetSlot())
+	slot := retrySlotOf(c.x, c.loop, c.loop.Process.GetSlot())
 	fleet := newFleet(c.x, c.loop)
 	pauseMs := slot.pauseLeftMs()
 	// A slow slot runs one item at a time, so it must wait while its last item still runs.
-	if slot.Streak != nil && c.runningProbe(slot.Streak) != nil {
+	if slot.streak != nil && c.runningProbe(slot.streak) != nil {
 		pauseMs = askAgainMs
 	}
 	paused, leftToOthers := false, false
 	skips := func(key string) bool {
-		if pauseMs > 0 && slot.HoldsBack(key) {
+		if pauseMs > 0 && slot.holdsBack(key) {
 			paused = true
 			return true
 		}
@@ -37,17 +37,17 @@ func (c *chooser) chooseWithRetryFor() {
 	c.chooseFirst(skips)
 	switch {
 	case c.Key != "":
-		if slot.HoldsBack(c.Key) {
+		if slot.holdsBack(c.Key) {
 			// The slot is slow, so this item is a probe: it shows whether the slot works again.
 			c.Key = c.likeliestToSucceed(slot, skips)
-			c.probes = append(c.probes, slot.Streak)
+			c.probes = append(c.probes, slot.streak)
 		}
 	// This claim could not search the queues, which may hold an item that need not wait.
 	case paused && c.claim.Spaces == nil:
 		c.Why, c.PauseMs = boardpb.FieldLeftToOthers, askAtOnceMs
 	case paused && !leftToOthers:
 		c.Why, c.PauseMs = boardpb.FieldSlotPaused, pauseMs
-	case slotsOf(c.loop) > 0 && paused: // slotsOf is 0 for a worker with a single slot
+	case separateSlots(c.loop) > 0 && paused: // separateSlots is 0 for a worker with a single slot
 		c.Why = boardpb.FieldLeftToOtherSlots
 	}
 }
@@ -63,7 +63,7 @@ func (c *chooser) leavesRetry(fleet *fleet, l *boardpb.Lease) bool {
 	if fleet.leavesTo(l, l.Retries.GetNeedsSecondSlot() || c.nextReachesLimit(l)) == nil {
 		return false
 	}
-	if slotsOf(c.loop) > 0 {
+	if separateSlots(c.loop) > 0 {
 		c.Why = boardpb.FieldLeftToOtherSlots
 	}
 	return true
@@ -72,9 +72,9 @@ func (c *chooser) leavesRetry(fleet *fleet, l *boardpb.Lease) bool {
 // likeliestToSucceed returns the item that a slow slot should run instead of the chosen one. Among the items of the same group,
 // it prefers the fewest failures, then the key that is least like the slot's failed ones, and then the last in the queue. A
 // block of bad items then costs no pauses.
-func (c *chooser) likeliestToSucceed(slot Slot, skips func(key string) bool) string {
+func (c *chooser) likeliestToSucceed(slot retrySlot, skips func(key string) bool) string {
 	rank := func(key string) []int {
-		return []int{int(c.x.Lease(key).Retries.GetFailures()), likeness(key, slot.Streak.Keys)}
+		return []int{int(c.x.Lease(key).Retries.GetFailures()), likeness(key, slot.streak.Keys)}
 	}
 	best, bestRank := c.Key, rank(c.Key)
 	group := c.x.FairGroup(c.Key)
@@ -95,7 +95,7 @@ func (c *chooser) likeliestToSucceed(slot Slot, skips func(key string) bool) str
 func endWithRetryFor(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Ending) {
 	switch e.Cause {
 	case boardpb.EndedBy_ENDED_BY_COMPLETED:
-		NoteSuccess(x, loop, l.Key)
+		noteSlotSuccess(x, loop, l.Key)
 		if !isProven(x, loop) {
 			worker := changedWorker(x, loop)
 			markProven(worker.History, loop)
@@ -104,7 +104,7 @@ func endWithRetryFor(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Endin
 		recordSuccess(x, l, loop) // for the workers with a ride-out that share its queue
 	case boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
 		if e.Failed {
-			noteFailure(x, loop, l)
+			noteSlotFailure(x, loop, l)
 		}
 	}
 }
@@ -112,14 +112,14 @@ func endWithRetryFor(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Endin
 // addSlowSlots completes the health of a worker with retry_for_ms.
 func (h *Health) addSlowSlots(b Board, worker *boardpb.Loop) {
 	slowForAll := uint32(0)
-	for number := range Slots(worker) {
-		slot := SlotOf(b, worker, number)
+	for number := range slotCount(worker) {
+		slot := retrySlotOf(b, worker, number)
 		groups := slot.slowGroups()
 		if len(groups) == 0 || !slot.hasFailedLately() {
 			continue
 		}
 		if len(h.FailingSlots) == 0 || slot.pauseLeftMs() < h.PauseMs {
-			h.Streak, h.PauseMs = slot.Streak, slot.pauseLeftMs()
+			h.Streak, h.PauseMs = slot.streak, slot.pauseLeftMs()
 		}
 		h.FailingSlots = append(h.FailingSlots, number)
 		if slices.Contains(groups, "") { // the slot is slow for all groups of items
@@ -130,7 +130,7 @@ func (h *Health) addSlowSlots(b Board, worker *boardpb.Loop) {
 	}
 	slices.Sort(h.FailingGroups)
 	h.FailingGroups = slices.Compact(h.FailingGroups)
-	if slowForAll == Slots(worker) {
+	if slowForAll == slotCount(worker) {
 		h.BacksOff, h.FailingSlots = true, nil
 	}
 }
@@ -138,7 +138,7 @@ func (h *Health) addSlowSlots(b Board, worker *boardpb.Loop) {
 // ClaimLimit is the limit on attempts for a claim of a loop. asked is the claim's own limit, and 0 means no limit.
 func ClaimLimit(loop *boardpb.Loop, asked uint32) uint32 {
 	if RetryForMs(loop) > 0 {
-		return cmp.Or(asked, defaultAttempts)
+		return cmp.Or(asked, retryForAttempts)
 	}
 	return asked
 }

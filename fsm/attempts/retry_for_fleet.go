@@ -12,40 +12,29 @@ import (
 // in case its worker or slot is broken. This file ranks the slots of all workers for a retry, and decides whether the slot that asks
 // must leave the item to a better one.
 
-// preferenceMs is how long a retry waits for a better slot. That is enough for an idle one to ask.
-const preferenceMs = 2000
-
-// RetryBoard is a Txn or a View, so that a read explains a decision by the rule that makes it.
-type RetryBoard interface {
-	T() int64
-	Lease(key string) *boardpb.Lease
-	Loop(id string) *boardpb.Loop
-	FairGroup(key string) string
-	StreakNamed(name string) *boardpb.FailureStreak
-	FailureStreak(*boardpb.Loop) *boardpb.FailureStreak
-	Workers(each func(*boardpb.Loop))
-}
+// betterSlotWaitMs is how long a retry waits for a better slot. That is enough for an idle one to ask.
+const betterSlotWaitMs = 2000
 
 // fleet compares the slot of one loop with all others. It caches the workers, so it is valid only for one decision or one
 // read.
 type fleet struct {
-	board   RetryBoard
+	board   Board
 	loop    *boardpb.Loop
-	workers []worker
+	workers []fleetWorker
 }
 
-type worker struct {
+type fleetWorker struct {
 	loop    *boardpb.Loop
 	hash    uint64
 	pattern state.Pattern
 }
 
-// newFleet returns the Fleet for the slot that claims through a loop.
-func newFleet(b RetryBoard, loop *boardpb.Loop) *fleet { return &fleet{board: b, loop: loop} }
+// newFleet returns the fleet for the slot that claims through a loop.
+func newFleet(b Board, loop *boardpb.Loop) *fleet { return &fleet{board: b, loop: loop} }
 
-// hashOf identifies the worker of a loop. A failed item stores this hash, because each of its versions would otherwise
+// workerHash identifies the worker of a loop. A failed item stores this hash, because each of its versions would otherwise
 // hold the worker's whole name.
-func hashOf(loop *boardpb.Loop) uint64 {
+func workerHash(loop *boardpb.Loop) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(state.WorkerOf(loop)))
 	return h.Sum64()
@@ -60,12 +49,11 @@ func (f *fleet) takesRetries(worker *boardpb.Loop) bool {
 }
 
 // findSlot looks for a slot that may take an item and for which fits returns true. It returns that slot's worker, or nil.
-func (f *fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool) *boardpb.Loop {
+func (f *fleet) findSlot(l *boardpb.Lease, fits func(w fleetWorker, slot uint32) bool) *boardpb.Loop {
 	if f.workers == nil {
 		f.board.Workers(func(loop *boardpb.Loop) {
 			if f.takesRetries(loop) {
-				pattern, _ := state.ParsePattern(loop.Process.Pattern) // the board has checked it
-				f.workers = append(f.workers, worker{loop, hashOf(loop), pattern})
+				f.workers = append(f.workers, fleetWorker{loop, workerHash(loop), patternOf(loop.Process.Pattern)})
 			}
 		})
 	}
@@ -73,7 +61,7 @@ func (f *fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool
 		if !w.pattern.Match(l.Key) || !leaseinfo.IsWorkFor(l, w.loop.Principal) || !leaseinfo.FitsDisk(l, f.board.FailureStreak(w.loop)) {
 			continue
 		}
-		for slot := range Slots(w.loop) {
+		for slot := range slotCount(w.loop) {
 			if fits(w, slot) {
 				return w.loop
 			}
@@ -83,8 +71,8 @@ func (f *fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool
 }
 
 func (f *fleet) hasSecondSlot(l *boardpb.Lease) bool {
-	own := hashOf(f.loop)
-	return f.findSlot(l, func(w worker, _ uint32) bool { return w.hash != own || Slots(w.loop) > 1 }) != nil
+	own := workerHash(f.loop)
+	return f.findSlot(l, func(w fleetWorker, _ uint32) bool { return w.hash != own || slotCount(w.loop) > 1 }) != nil
 }
 
 // The ranks of a slot for a retry, from the best to the worst.
@@ -96,13 +84,13 @@ const (
 	sameSlotWhenAnotherIsDue
 )
 
-func (f *fleet) rank(l *boardpb.Lease, w worker, slot uint32) int {
+func (f *fleet) rank(l *boardpb.Lease, w fleetWorker, slot uint32) int {
 	isSameWorker := w.hash == l.Retries.WorkerHash
-	isSameSlot := isSameWorker && (slot == l.Retries.Slot || Slots(w.loop) == 1)
+	isSameSlot := isSameWorker && (slot == l.Retries.Slot || slotCount(w.loop) == 1)
 	switch {
 	case isSameSlot && (l.Retries.NeedsSecondSlot || l.Retries.HandedOver):
 		return sameSlotWhenAnotherIsDue
-	case SlotOf(f.board, w.loop, slot).isSlowFor(l.Key):
+	case retrySlotOf(f.board, w.loop, slot).isSlowFor(l.Key):
 		return slowSlot
 	case isSameSlot:
 		return sameSlot
@@ -118,11 +106,11 @@ func (f *fleet) leavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
 	if l.Retries.GetWorkerHash() == 0 || !f.isWorthWaiting(l, last) {
 		return nil
 	}
-	own := f.rank(l, worker{loop: f.loop, hash: hashOf(f.loop)}, f.loop.Process.GetSlot())
+	own := f.rank(l, fleetWorker{loop: f.loop, hash: workerHash(f.loop)}, f.loop.Process.GetSlot())
 	if own == otherWorker {
 		return nil
 	}
-	return f.findSlot(l, func(w worker, slot uint32) bool { return f.rank(l, w, slot) < own })
+	return f.findSlot(l, func(w fleetWorker, slot uint32) bool { return f.rank(l, w, slot) < own })
 }
 
 // isWorthWaiting tells whether an item may still wait for a better slot. The wait begins when the pause after its failure is over.
@@ -133,7 +121,7 @@ func (f *fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
 	case !last && l.Retries.HandedOver:
 		return 0 <= waitedMs && waitedMs < longestRetryPauseMs
 	case !last:
-		return 0 <= waitedMs && waitedMs < preferenceMs
+		return 0 <= waitedMs && waitedMs < betterSlotWaitMs
 	// This is the last attempt at an item that a job has posted. That job may occupy the better slot while it waits for the item,
 	// so the item's wait needs a limit.
 	case l.GetLineage().GetParentPoster() != "":

@@ -11,18 +11,19 @@ const (
 	firstRetryPauseMs   = 1000
 	longestRetryPauseMs = 5 * 60_000
 
-	// defaultAttempts is the limit of a claim that sets none. Without one, no item would ever have used its attempts.
-	defaultAttempts = 3
+	// retryForAttempts is the limit on attempts for a worker with retry_for_ms whose claim sets none. Without one,
+	// no item would ever have used its attempts.
+	retryForAttempts = 3
 )
 
-// RetryForMs is the time for which the worker of a loop retries an item, or 0 if this package does not apply to it.
+// RetryForMs is the time for which the worker of a loop retries an item, or 0 if it does not retry for a time.
 func RetryForMs(loop *boardpb.Loop) int64 { return loop.GetProcess().GetPolicy().GetRetryForMs() }
 
-// AfterFailure decides what follows when the job of a held lease fails: a pause of at least askedMs, or parking. The next try
+// RetriesAfterFailure decides what follows when the job of a held lease fails: a pause of at least askedMs, or parking. The next try
 // may go to another slot. A slot runs one job of a worker at a time, and claims through a loop, its session.
-func AfterFailure(b RetryBoard, l *boardpb.Lease, askedMs int64) (r *boardpb.Retries, park bool) {
+func RetriesAfterFailure(b Board, l *boardpb.Lease, askedMs int64) (r *boardpb.Retries, park bool) {
 	loop := b.Loop(l.Loop)
-	r = failedOn(loop, l)
+	r = newRetries(loop, l)
 	hasAttemptsLeft := leaseinfo.UsedAttempts(l) < l.MaxAttempts
 	leftMs := r.RetryForMs - r.PausedMs
 	pauseMs := doublingPauseMs(r.Failures)
@@ -51,7 +52,7 @@ func AfterFailure(b RetryBoard, l *boardpb.Lease, askedMs int64) (r *boardpb.Ret
 // handsOver tells whether a second slot should try an item at once, before a long pause. That happens once, if the item has
 // failed on a slot that has never succeeded and so may be dead. Without the handover, such a slot could make the item sleep
 // through two long pauses, which may be all the time between two outages.
-func handsOver(b RetryBoard, l *boardpb.Lease, pauseMs int64) bool {
+func handsOver(b Board, l *boardpb.Lease, pauseMs int64) bool {
 	if isLong := 2*pauseMs > longestRetryPauseMs; !isLong || l.Retries.GetHandedOver() {
 		return false
 	}
@@ -59,17 +60,17 @@ func handsOver(b RetryBoard, l *boardpb.Lease, pauseMs int64) bool {
 	return !isProven(b, loop) && newFleet(b, loop).hasSecondSlot(l)
 }
 
-// AfterCrashOrCheck returns the record of an item whose worker crashed or whose result failed a check. Waiting mends
+// RetriesAfterCrashOrCheck returns the record of an item whose worker crashed or whose result failed a check. Waiting mends
 // neither, so the item gets no extra tries, and only the limit on attempts applies.
-func AfterCrashOrCheck(b RetryBoard, l *boardpb.Lease, askedMs int64) *boardpb.Retries {
-	r := failedOn(b.Loop(l.Loop), l)
+func RetriesAfterCrashOrCheck(b Board, l *boardpb.Lease, askedMs int64) *boardpb.Retries {
+	r := newRetries(b.Loop(l.Loop), l)
 	r.PauseMs = max(firstRetryPauseMs, askedMs)
 	return r
 }
 
-// AfterCutPause returns the record of an item whose delay somebody ends or replaces. The rest of its pause is taken
+// RetriesAfterCutPause returns the record of an item whose delay somebody ends or replaces. The rest of its pause is taken
 // out of PausedMs. Otherwise a few retries by hand during an outage would use up the item's time for retries, and park it.
-func AfterCutPause(l *boardpb.Lease, nowMs int64) *boardpb.Retries {
+func RetriesAfterCutPause(l *boardpb.Lease, nowMs int64) *boardpb.Retries {
 	if l.Retries == nil || l.Retries.NeedsSecondSlot {
 		return l.Retries
 	}
@@ -80,12 +81,12 @@ func AfterCutPause(l *boardpb.Lease, nowMs int64) *boardpb.Retries {
 	return r
 }
 
-// failedOn begins the record of an item that has just failed on the slot of a loop.
-func failedOn(loop *boardpb.Loop, l *boardpb.Lease) *boardpb.Retries {
+// newRetries begins the record of an item that has just failed on the slot of a loop.
+func newRetries(loop *boardpb.Loop, l *boardpb.Lease) *boardpb.Retries {
 	old := l.Retries
 	return &boardpb.Retries{
 		Crashed: old.GetCrashed(), Failures: old.GetFailures(), PausedMs: old.GetPausedMs(),
-		RetryForMs: RetryForMs(loop), WorkerHash: hashOf(loop), Slot: loop.Process.GetSlot(),
+		RetryForMs: RetryForMs(loop), WorkerHash: workerHash(loop), Slot: loop.Process.GetSlot(),
 	}
 }
 

@@ -6,22 +6,22 @@ import boardpb "raftboard/fsm/pb"
 // so its failures are checked on a second slot. The worker's history has one bit for each slot.
 
 // isProven tells whether the slot of a loop has ever completed an item.
-func isProven(b RetryBoard, loop *boardpb.Loop) bool {
+func isProven(b Board, loop *boardpb.Loop) bool {
 	bits := b.FailureStreak(loop).GetHistory().GetProvenSlots()
-	index, mask := bitOf(loop)
+	index, mask := provenBit(loop)
 	return index < len(bits) && bits[index]&mask != 0
 }
 
 // markProven sets the bit of a loop's slot in h, which must be a copy of its worker's history.
 func markProven(h *boardpb.WorkerHistory, loop *boardpb.Loop) {
-	index, mask := bitOf(loop)
+	index, mask := provenBit(loop)
 	for len(h.ProvenSlots) <= index {
 		h.ProvenSlots = append(h.ProvenSlots, 0)
 	}
 	h.ProvenSlots[index] |= mask
 }
 
-func bitOf(loop *boardpb.Loop) (index int, mask byte) {
-	slot := loop.Process.GetSlot() % Slots(loop) // a loop may give any number
+func provenBit(loop *boardpb.Loop) (index int, mask byte) {
+	slot := loop.Process.GetSlot() % slotCount(loop) // a loop may give any number
 	return int(slot / 8), 1 << (slot % 8)
 }

@@ -29,27 +29,27 @@ const (
 	rememberedKeys     = 5
 )
 
-// Slot is one slot of a worker with what it has failed lately.
-type Slot struct {
-	Streak *boardpb.FailureStreak // nil without strikes
-	board  RetryBoard
+// retrySlot is one slot of a worker with retry_for_ms, with what it has failed lately.
+type retrySlot struct {
+	streak *boardpb.FailureStreak // nil without strikes
+	board  Board
 	worker *boardpb.Loop
 }
 
-// SlotOf returns the slot with a number. worker may be any loop of its worker.
-func SlotOf(b RetryBoard, worker *boardpb.Loop, number uint32) Slot {
-	return Slot{Streak: b.StreakNamed(SlotName(worker, number)), board: b, worker: worker}
+// retrySlotOf returns the slot with a number. worker may be any loop of its worker.
+func retrySlotOf(b Board, worker *boardpb.Loop, number uint32) retrySlot {
+	return retrySlot{streak: b.StreakNamed(slotStreakName(worker, number)), board: b, worker: worker}
 }
 
-// Slots is how many slots a worker has.
-func Slots(worker *boardpb.Loop) uint32 { return max(1, worker.Process.GetPolicy().GetSlots()) }
+// slotCount is how many slots a worker has.
+func slotCount(worker *boardpb.Loop) uint32 { return max(1, worker.Process.GetPolicy().GetSlots()) }
 
 // slowGroups lists the prefixes of the groups for which the slot has slowed down. "" stands for no group in particular.
-func (s Slot) slowGroups() (prefixes []string) {
-	if s.Streak.GetStrikes() >= strikesForAll {
+func (s retrySlot) slowGroups() (prefixes []string) {
+	if s.streak.GetStrikes() >= strikesForAll {
 		return []string{""}
 	}
-	for _, g := range s.Streak.GetGroups() {
+	for _, g := range s.streak.GetGroups() {
 		if g.Strikes >= strikesForGroup {
 			prefixes = append(prefixes, g.Prefix)
 		}
@@ -57,15 +57,15 @@ func (s Slot) slowGroups() (prefixes []string) {
 	return prefixes
 }
 
-func (s Slot) isSlowFor(key string) bool {
-	if s.Streak == nil {
+func (s retrySlot) isSlowFor(key string) bool {
+	if s.streak == nil {
 		return false
 	}
-	return s.Streak.Strikes >= strikesForAll || s.strikesIn(s.board.FairGroup(key)) >= strikesForGroup
+	return s.streak.Strikes >= strikesForAll || s.strikesIn(s.board.FairGroup(key)) >= strikesForGroup
 }
 
-func (s Slot) strikesIn(group string) uint32 {
-	for _, g := range s.Streak.GetGroups() {
+func (s retrySlot) strikesIn(group string) uint32 {
+	for _, g := range s.streak.GetGroups() {
 		if g.Prefix == group {
 			return g.Strikes
 		}
@@ -73,44 +73,54 @@ func (s Slot) strikesIn(group string) uint32 {
 	return 0
 }
 
-// HoldsBack tells whether an item has to wait for the slot's pauses. A worker retries a failed item for the time RetryForMs(s.worker). Once the
+// holdsBack tells whether an item has to wait for the slot's pauses. A worker retries a failed item for the time RetryForMs(s.worker). Once the
 // slot has been slow for that long, only untried items wait, so that the retried items come to an end.
-func (s Slot) HoldsBack(key string) bool {
+func (s retrySlot) holdsBack(key string) bool {
 	if !s.isSlowFor(key) {
 		return false
 	}
-	return s.board.T()-s.Streak.BackOffTMs < RetryForMs(s.worker) || s.board.Lease(key).GetRetries() == nil
+	return s.board.T()-s.streak.BackOffTMs < RetryForMs(s.worker) || s.board.Lease(key).GetRetries() == nil
+}
+
+// HoldsBackOnAllSlots tells whether an item has to wait for the pauses of each slot of a worker with retry_for_ms.
+func HoldsBackOnAllSlots(b Board, worker *boardpb.Loop, key string) bool {
+	for number := range slotCount(worker) {
+		if !retrySlotOf(b, worker, number).holdsBack(key) {
+			return false
+		}
+	}
+	return true
 }
 
 // pauseLeftMs is the rest of the pause of a slow slot. There is no pause before its first job as a slow slot, because the strikes may
 // have been bad items.
-func (s Slot) pauseLeftMs() int64 {
-	if s.Streak.GetProbes() == 0 {
+func (s retrySlot) pauseLeftMs() int64 {
+	if s.streak.GetProbes() == 0 {
 		return 0
 	}
-	pauseMs := min(doublingPauseMs(s.Streak.Probes-1), RetryForMs(s.worker)/10, longestSlotPauseMs)
-	return max(0, s.Streak.TMs+pauseMs-s.board.T())
+	pauseMs := min(doublingPauseMs(s.streak.Probes-1), RetryForMs(s.worker)/10, longestSlotPauseMs)
+	return max(0, s.streak.TMs+pauseMs-s.board.T())
 }
 
 // hasFailedLately is false for a slot that is slow only because it has had no item with which to prove itself.
-func (s Slot) hasFailedLately() bool {
-	return s.Streak != nil && s.board.T()-s.Streak.TMs <= longestRetryPauseMs
+func (s retrySlot) hasFailedLately() bool {
+	return s.streak != nil && s.board.T()-s.streak.TMs <= longestRetryPauseMs
 }
 
-// noteFailure records that the job of a held lease has failed on the slot of a loop.
-func noteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
-	s := SlotOf(x, loop, loop.Process.GetSlot())
-	s.Streak = proto.CloneOf(s.Streak)
-	if s.Streak == nil {
-		s.Streak = &boardpb.FailureStreak{Worker: SlotName(loop, loop.Process.GetSlot()), Pattern: loop.Process.Pattern}
+// noteSlotFailure records that the job of a held lease has failed on the slot of a loop.
+func noteSlotFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
+	s := retrySlotOf(x, loop, loop.Process.GetSlot())
+	s.streak = proto.CloneOf(s.streak)
+	if s.streak == nil {
+		s.streak = &boardpb.FailureStreak{Worker: slotStreakName(loop, loop.Process.GetSlot()), Pattern: loop.Process.Pattern}
 	}
-	streak := s.Streak
+	streak := s.streak
 	// An item that was granted before the loop's last failure was in the same batch, and a batch counts only once.
 	sameBatch := streak.Loop == l.Loop && l.Rev < streak.Rev
 	switch {
 	case sameBatch:
 		return
-	case s.HoldsBack(l.Key):
+	case s.holdsBack(l.Key):
 		streak.Probes++ // Probes counts the failures of a slow slot, each of which doubles its pause
 	case leaseinfo.UsedAttempts(l) == 1: // this was the item's first attempt
 		s.addStrike(l.Key)
@@ -120,7 +130,7 @@ func noteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 	streak.Failures++
 	streak.Loop = strings.Clone(l.Loop)
 	streak.Rev = x.Rev()
-	streak.Keys = lastOf(append(streak.Keys, strings.Clone(l.Key)), rememberedKeys)
+	streak.Keys = keepLast(append(streak.Keys, strings.Clone(l.Key)), rememberedKeys)
 	// The pause counts from TMs. If the slot is slow only for other groups, TMs stays, so that this failure does not prolong their pause.
 	if s.isSlowFor(l.Key) || len(s.slowGroups()) == 0 {
 		streak.TMs = x.T()
@@ -128,41 +138,41 @@ func noteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 	x.PutFailureStreak(streak)
 }
 
-func (s Slot) addStrike(key string) {
+func (s retrySlot) addStrike(key string) {
 	group := strings.Clone(s.board.FairGroup(key))
 	struck := &boardpb.GroupStrikes{Prefix: group, Strikes: s.strikesIn(group) + 1}
 	s.forgetGroup(group)
-	s.Streak.Groups = lastOf(append(s.Streak.Groups, struck), rememberedGroups)
-	s.Streak.Strikes++
+	s.streak.Groups = keepLast(append(s.streak.Groups, struck), rememberedGroups)
+	s.streak.Strikes++
 	if s.isSlowFor(key) { // new trouble begins with short pauses
-		s.Streak.Probes = 0
-		s.Streak.BackOffTMs = s.board.T()
+		s.streak.Probes = 0
+		s.streak.BackOffTMs = s.board.T()
 	}
 }
 
-func (s Slot) forgetGroup(group string) {
-	s.Streak.Groups = slices.DeleteFunc(s.Streak.Groups, func(g *boardpb.GroupStrikes) bool { return g.Prefix == group })
+func (s retrySlot) forgetGroup(group string) {
+	s.streak.Groups = slices.DeleteFunc(s.streak.Groups, func(g *boardpb.GroupStrikes) bool { return g.Prefix == group })
 }
 
-// NoteSuccess brings the slot of a loop back to full speed for the group of a key.
-func NoteSuccess(x *state.Txn, loop *boardpb.Loop, key string) {
-	s := SlotOf(x, loop, loop.Process.GetSlot())
+// noteSlotSuccess brings the slot of a loop back to full speed for the group of a key.
+func noteSlotSuccess(x *state.Txn, loop *boardpb.Loop, key string) {
+	s := retrySlotOf(x, loop, loop.Process.GetSlot())
 	group := x.FairGroup(key)
-	if s.Streak.GetStrikes() == 0 && s.strikesIn(group) == 0 {
+	if s.streak.GetStrikes() == 0 && s.strikesIn(group) == 0 {
 		return
 	}
-	s.Streak = proto.CloneOf(s.Streak)
-	s.Streak.Strikes = 0
+	s.streak = proto.CloneOf(s.streak)
+	s.streak.Strikes = 0
 	s.forgetGroup(group)
-	if len(s.Streak.Groups) == 0 {
-		s.Streak.Failures = 0 // PutFailureStreak removes a streak without failures
+	if len(s.streak.Groups) == 0 {
+		s.streak.Failures = 0 // PutFailureStreak removes a streak without failures
 	}
-	x.PutFailureStreak(s.Streak)
+	x.PutFailureStreak(s.streak)
 }
 
-func lastOf[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
+func keepLast[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
 
-// SlotName is the name of the streak of one slot of a worker.
-func SlotName(worker *boardpb.Loop, slot uint32) string {
+// slotStreakName is the name of the streak of one slot of a worker.
+func slotStreakName(worker *boardpb.Loop, slot uint32) string {
 	return state.WorkerOf(worker) + "#" + strconv.Itoa(int(slot))
 }

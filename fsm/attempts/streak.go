@@ -28,8 +28,9 @@ const (
 // isFailing tells that a slot or a worker has failed enough items to back off.
 func isFailing(s *boardpb.FailureStreak) bool { return s.GetBackOffRev() > 0 }
 
-// slotsOf is the number of a worker's slots. It is 0 for a worker with a single one, which the board judges as a whole.
-func slotsOf(worker *boardpb.Loop) uint32 {
+// separateSlots is how many slots of a worker the board judges one by one. Unlike slotCount, it is 0 for a worker with a single
+// slot, which is judged as a whole.
+func separateSlots(worker *boardpb.Loop) uint32 {
 	if n := worker.GetProcess().GetPolicy().GetSlots(); n > 1 {
 		return n
 	}
@@ -38,8 +39,8 @@ func slotsOf(worker *boardpb.Loop) uint32 {
 
 // streaksOf returns the records of a loop's worker and slot, which may be nil.
 func streaksOf(b Board, loop *boardpb.Loop) (worker, slot *boardpb.FailureStreak) {
-	if worker = b.FailureStreak(loop); worker.GetHistory().GetHasFailed() && slotsOf(loop) > 0 {
-		slot = b.StreakNamed(SlotName(loop, loop.Process.GetSlot()))
+	if worker = b.FailureStreak(loop); worker.GetHistory().GetHasFailed() && separateSlots(loop) > 0 {
+		slot = b.StreakNamed(slotStreakName(loop, loop.Process.GetSlot()))
 	}
 	return worker, slot
 }
@@ -76,8 +77,8 @@ func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	// A probe is an item that a worker gets while it backs off. The slot that happens to run it is not at fault, and must resume when
 	// the worker does.
 	probesForWorker := slot != nil && !isFailing(slot) && isProbe(worker, l)
-	if slotsOf(loop) > 0 && !probesForWorker {
-		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: SlotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
+	if separateSlots(loop) > 0 && !probesForWorker {
+		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: slotStreakName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
 		extend(x, slot, l)
 	}
 	if isFailing(slot) && !isFailing(worker) { // one dead slot must not stop the others
@@ -85,7 +86,7 @@ func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	}
 	extend(x, worker, l)
 	// Several probes have failed too, so this is an outage. The failures up to now prove nothing about their items.
-	if worker.Probes > 1 && worker.Failures >= slotsOf(loop) {
+	if worker.Probes > 1 && worker.Failures >= separateSlots(loop) {
 		worker.History.OutageRev = x.Rev()
 	}
 }
@@ -125,7 +126,7 @@ func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
 // recordSuccess updates the streaks of a loop's slot and worker when the loop has completed l.
 func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	worker, slot := streaksOf(x, loop)
-	hasFailures, hasSingleSlot := worker.GetFailures() > 0, slotsOf(loop) == 0
+	hasFailures, hasSingleSlot := worker.GetFailures() > 0, separateSlots(loop) == 0
 
 	// The success ends the slot's streak. For a worker with a single slot, the worker's streak stands for that of the slot.
 	forget(x, slot)

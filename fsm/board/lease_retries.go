@@ -42,10 +42,10 @@ func failLease(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, o *boardpb
 	if retriesForATime && !park {
 		l = x.CloneLease(l)
 		if isCrash || isCheck { // waiting mends neither, so the claim's limit on attempts stays in force
-			l.Retries = attempts.AfterCrashOrCheck(x, l, o.RetryAfterMs)
+			l.Retries = attempts.RetriesAfterCrashOrCheck(x, l, o.RetryAfterMs)
 		} else {
-			l.Retries, park = attempts.AfterFailure(x, l, o.RetryAfterMs)
-			l.MaxAttempts = 0 // AfterFailure has decided whether to park, so the claim's limit must not; the namespace's still can
+			l.Retries, park = attempts.RetriesAfterFailure(x, l, o.RetryAfterMs)
+			l.MaxAttempts = 0 // RetriesAfterFailure has decided whether to park, so the claim's limit must not; the namespace's still can
 		}
 		pauseMs = l.Retries.PauseMs
 	}

@@ -110,7 +110,7 @@ func requeue(x *state.Txn, l *boardpb.Lease, note string, rounds *boardpb.Rounds
 	case free: // the item is delayed
 		next.FreeTMs = 0
 		ev.Reason = Because("delay ended early", note)
-		next.Retries = attempts.AfterCutPause(l, x.T())
+		next.Retries = attempts.RetriesAfterCutPause(l, x.T())
 	case done:
 		next.State = free
 		next.EndedBy = boardpb.EndedBy_ENDED_BY_REOPENED

@@ -128,7 +128,7 @@ func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *board
 
 // DelayItem delays a free item for ms from now on, or ends its delay if ms is 0. l must be a copy of the item's record.
 func DelayItem(x *state.Txn, l *boardpb.Lease, ms int64) {
-	l.Retries = attempts.AfterCutPause(l, x.T())
+	l.Retries = attempts.RetriesAfterCutPause(l, x.T())
 	// If the item's job is suspended in a wait, the end of the delay (FreeTMs) is that wait's timeout. An ms of 0 must end the wait
 	// too. So a wait that had no timeout gets one that is due at once.
 	needsTimeout := l.Wait != "" && l.FreeTMs == 0

@@ -36,10 +36,8 @@ func whyRetries(l *boardpb.Lease) (rows []WhyRow) {
 // whyNotRetried says why the worker w does not take an item. It is for a worker that retries failed items for a set time
 // (retry_for_ms). The row is empty if any of the worker's slots would take the item.
 func whyNotRetried(b attempts.Board, w *boardpb.Loop, l *boardpb.Lease, h attempts.Health) WhyRow {
-	for slot := range attempts.Slots(w) {
-		if !attempts.SlotOf(b, w, slot).HoldsBack(l.Key) {
-			return WhyRow{}
-		}
+	if !attempts.HoldsBackOnAllSlots(b, w, l.Key) {
+		return WhyRow{}
 	}
 	return WhyRow{What: "failing", EndsIn: h.PauseMs, About: "keeps failing, and pauses between jobs until one succeeds or it is restarted"}
 }
