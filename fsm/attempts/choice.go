@@ -63,9 +63,13 @@ func (claim Claim) isLast(x *state.Txn, key string) bool {
 
 // Choice is the item for a claim. If Key is empty, Why says why there is none, and PauseMs when to ask again.
 type Choice struct {
-	Key, Why string
-	PauseMs  int64
-	probes   []*boardpb.FailureStreak // of the worker and the slot, if they back off
+	Key string
+	// Why and PauseMs may be set beside a Key, and then mean nothing.
+	Why     string
+	PauseMs int64
+	// probes has the stored streaks of the worker and the slot, in that order, as far as they back off. The chosen item is a probe
+	// for each of them.
+	probes []*boardpb.FailureStreak
 }
 
 // Granted notes the grant of the chosen item in the streaks for which it is a probe.
@@ -129,7 +133,8 @@ type chooser struct {
 	loop  *boardpb.Loop
 	claim Claim
 
-	crashed []*boardpb.Lease // see runningAfterCrash
+	// crashed is nil until runningAfterCrash has looked, and never afterwards.
+	crashed []*boardpb.Lease
 }
 
 // skips tells whether the claim must pass over a ready item, and notes the reason for the answer.

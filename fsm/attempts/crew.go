@@ -23,15 +23,18 @@ const (
 // Crew is the workers of a board. It lists them on first use and caches the list, so it is valid only for one decision or
 // one read.
 type Crew struct {
-	Board   Board
+	Board Board
+	// members is nil until list has found a worker. It never has one that is shutting down.
 	members []member
 }
 
 type member struct {
-	loop    *boardpb.Loop
+	loop    *boardpb.Loop // any active loop of the worker; its Process is never nil
 	pattern state.Pattern
-	record  *boardpb.FailureStreak
-	unfit   bool // nobody should wait for it: it fails or rests
+	// record is the streak of the whole worker, and nil if the board has none. It is the stored record, and must not be changed.
+	record *boardpb.FailureStreak
+	// unfit says that nobody should wait for the worker: it rests, or fails as a whole or on each slot.
+	unfit bool
 }
 
 // list returns the workers, without those that are shutting down.
@@ -303,10 +306,19 @@ func (c *Crew) pauseMs(s *boardpb.FailureStreak, longestMs int64) int64 {
 
 // Health says how a worker fares, for those who watch it.
 type Health struct {
-	Streak                       *boardpb.FailureStreak // of the worker if that backs off or no slot does, else of the first such slot
-	BacksOff, Draining           bool
-	FailingSlots                 []uint32 // unless the whole worker backs off
-	FailingGroups                []string // with retry_for_ms under a fair rule: the prefixes of the keys for which those slots back off
+	// Streak is the record that PauseMs comes from, and may be nil. It is the worker's if that backs off or no slot does, and otherwise
+	// that of the first failing slot. With retry_for_ms, the slow slot whose pause ends first always stands for its worker.
+	Streak *boardpb.FailureStreak
+	// BacksOff is about the worker as a whole. If it is true, FailingSlots is empty.
+	BacksOff bool
+	Draining bool
+	// FailingSlots is in ascending order.
+	FailingSlots []uint32
+	// FailingGroups has the prefixes of the keys for which those slots back off, sorted and each once. It is empty unless the worker
+	// has retry_for_ms and its items are under a fair rule.
+	FailingGroups []string
+	// These say how much is left of the pause before the next probe, of the ride-out, and of the rest that a job has asked for. None is
+	// negative. RidesOutMs is 0 unless BacksOff is true, and always with retry_for_ms.
 	PauseMs, RidesOutMs, RestsMs int64
 }
 

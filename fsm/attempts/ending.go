@@ -7,9 +7,12 @@ import (
 
 // Ending is how the attempt of a held lease ends.
 type Ending struct {
-	Cause        boardpb.EndedBy
-	Failed       bool // the worker or its machine may be to blame
+	Cause boardpb.EndedBy
+	// Failed says that the worker or its machine may be to blame. It is never true for a completion, a release or a cancel.
+	Failed bool
+	// PausesWorker is true only for a release.
 	PausesWorker bool
+	// KeepsOutput and RetryAfterMs are what the worker has asked for, so they are set only for a failure or a release.
 	KeepsOutput  bool
 	RetryAfterMs int64
 }

@@ -18,15 +18,16 @@ const betterSlotWaitMs = 2000
 // fleet compares the slot of one loop with all others. It caches the workers, so it is valid only for one decision or one
 // read.
 type fleet struct {
-	board   Board
-	loop    *boardpb.Loop
+	board Board
+	loop  *boardpb.Loop // of the slot that asks
+	// workers is nil until findSlot has found one. It has only those for which takesRetries is true, which may include loop's own.
 	workers []fleetWorker
 }
 
 type fleetWorker struct {
 	loop    *boardpb.Loop
-	hash    uint64
-	pattern state.Pattern
+	hash    uint64        // always workerHash(loop), so it compares with Retries.WorkerHash
+	pattern state.Pattern // set only in fleet.workers, because rank does not need it
 }
 
 // newFleet returns the fleet for the slot that claims through a loop.

@@ -31,9 +31,11 @@ const (
 
 // retrySlot is one slot of a worker with retry_for_ms, with what it has failed lately.
 type retrySlot struct {
-	streak *boardpb.FailureStreak // nil without strikes
+	// streak is nil if the slot has no failures on record. It is the stored record, so it must be replaced by a copy before addStrike
+	// or forgetGroup changes it.
+	streak *boardpb.FailureStreak
 	board  Board
-	worker *boardpb.Loop
+	worker *boardpb.Loop // any loop of the worker, which need not be this slot's
 }
 
 // retrySlotOf returns the slot with a number. worker may be any loop of its worker.

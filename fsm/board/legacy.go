@@ -41,6 +41,7 @@ func everyDoneItemIsWork(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 // reviewersNeedJobWaits tells whether a job that sends a result back counts as its reviewer only on a board where jobs wait.
 func reviewersNeedJobWaits(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 
+// whyOldResult makes the row about a result that a wait still has; see waitsKeepSentBackResults.
 func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {
 	row := WhyRow{What: "outdated", About: fmt.Sprintf("its wait %q keeps a result of %s that was sent back", a.Name, a.Item)}
 	if l.State != held && !l.Cancelled { // otherwise the suggested command would be refused

@@ -26,10 +26,14 @@ func isForgotten(now int64, b *boardpb.Backlog) bool {
 
 // listProgress tracks which rows of a list are on the board, while an Enqueue posts one part of that list.
 type listProgress struct {
-	part     *boardpb.Backlog // the part that the Enqueue brings; nil if its items belong to no list
-	sent     uint64           // how far earlier parts got
-	skipped  rowRanges        // rows that were sent and not posted, because their keys were in use
-	replaces bool             // see replacesList
+	// part is what the Enqueue brings. It is nil if the items belong to no list, and then sent is 0 and skipped stays empty.
+	part *boardpb.Backlog
+	// sent is how far earlier parts got, or 0 if the board does not know the list. The rows of this part do not move it.
+	sent uint64
+	// skipped has the rows that were sent and not posted, because their keys were in use. It is a copy of the stored set, which mark
+	// changes in place. A row below sent that is not in it has been posted, or counts as posted.
+	skipped  rowRanges
+	replaces bool // see replacesList
 }
 
 func progressOf(x *state.Txn, part *boardpb.Backlog) *listProgress {

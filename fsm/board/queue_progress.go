@@ -111,8 +111,8 @@ func (p *Progress) add(l, cause *boardpb.Lease, principal string) {
 type Finished struct {
 	Lease                 *boardpb.Lease
 	Input, Result         *boardpb.Entry
-	InputGone, ResultGone bool
-	Withheld              bool // Result is nil, because it no longer stands
+	InputGone, ResultGone bool // there was such a version, and its field is nil
+	Withheld              bool // Result is nil, because it no longer stands; ResultGone is then false
 }
 
 func finished(b *state.Board, l *boardpb.Lease) Finished {

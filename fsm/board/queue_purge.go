@@ -113,9 +113,9 @@ func isOwned(s *state.Space) bool { return s != nil && s.Mode == boardpb.Mode_MO
 // purger removes keys and counts them.
 type purger struct {
 	x           *state.Txn
-	dryRun      bool
-	byRetention bool
-	tally       *boardpb.Tally
+	dryRun      bool           // it counts what it would remove, and removes nothing
+	byRetention bool           // never beside dryRun; the tally then has no bytes
+	tally       *boardpb.Tally // never nil, and shared by all copies of the purger
 }
 
 // oldEnough goes by wall time, because that is what the caller sees in listings.

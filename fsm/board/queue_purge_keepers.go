@@ -14,10 +14,14 @@ type keeperSearch struct {
 	purger
 	op      *boardpb.Purge
 	selects func(*boardpb.Lease) bool
-	stays   map[string]bool // the answers so far
-	reads   int
+	// stays has the answers so far, and true is final. An item on the path of the current search is entered as false, which ends a
+	// circle of keepers. So a search that finds an item to stay takes back the false answers that it has given.
+	stays map[string]bool
+	// reads counts the keepers that all searches have looked at. The purge charges them to the budget when its step ends.
+	reads int
 
-	// The items that the current search has found free to go, each behind its keepers.
+	// free has the items that the current search has found free to go, each behind its keepers. It means nothing once mustStay has
+	// returned true.
 	free []string
 }
 

@@ -13,8 +13,10 @@ import (
 // needs, and for the entries of its After list, each a key or a pattern. The finder looks at each item and each such entry only
 // once, however many items it is asked about.
 type stuckFinder struct {
-	board  *state.Board
-	causes map[obstruction]*boardpb.Lease // the answers so far; a nil value means not stuck
+	board *state.Board
+	// causes has the answers so far, and nil means not stuck. An obstruction that is still being searched has nil too, which ends
+	// a circle. The answers depend on also and own, so those must be set before the first search.
+	causes map[obstruction]*boardpb.Lease
 
 	also func(*boardpb.Lease) bool // if set, the pending items that it accepts are causes too
 	own  *boardpb.Lease            // if set, this item is a cause too

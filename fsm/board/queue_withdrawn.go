@@ -32,7 +32,7 @@ func WithinScope(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
 	return l
 }
 
-// Withdrawn counts the items of a pattern whose results or saved work no longer stand.
+// Withdrawn counts the items of a pattern whose results or saved work no longer stand. An item is in at most one count.
 type Withdrawn struct {
 	Outdated, Invalidated   uint64 // done items
 	MootDone, MootCancelled uint64

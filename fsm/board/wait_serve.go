@@ -63,8 +63,9 @@ func mayEndAWait(x *state.Txn, key string, l *boardpb.Lease) bool {
 type server struct {
 	x        *state.Txn
 	patterns state.PatternWaits
-	keys     []string // still to serve
-	grants   int
+	// keys are still to serve. The first stays until it is finished, and a grant appends its keys, so a key may come twice.
+	keys   []string
+	grants int // never more than state.GrantsPerCommit
 }
 
 // serve goes through the claims that wait for one key, by name or by pattern, the oldest first. It returns false if the commit

@@ -47,8 +47,8 @@ var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role:
 
 // Steps is the progress of one work batch. Its memory is used again for each step and each batch.
 type Steps struct {
-	batch  *boardpb.Command
-	scoped bool // the caller's credential covers only some keys
+	batch  *boardpb.Command // set from Begin until Remember
+	scoped bool             // the caller's credential covers only some keys
 
 	// one is the current step as a command. Its Op points to one of the four fields after it.
 	one       boardpb.Command
@@ -57,8 +57,8 @@ type Steps struct {
 	release   boardpb.Command_Release
 	claimNext boardpb.Command_ClaimNext
 
-	joins   bool // the current step is a claim that joins
-	summary boardpb.Kept
+	joins   bool         // the current step is a claim that joins
+	summary boardpb.Kept // only a buffer, which Answered overwrites for each step
 
 	stepsSoFar
 	marked stepsSoFar // see Mark
@@ -66,13 +66,20 @@ type Steps struct {
 
 // stepsSoFar is what the steps of a batch leave to the later ones.
 type stepsSoFar struct {
-	metRetry              bool   // a claim has found an item that has been attempted before
-	newestKey, newestLoop string // of the last item that a claim_next was granted
+	// metRetry says that a claim has found an item that has been attempted before. No later claim of the batch may then join.
+	metRetry bool
+	// newestKey is the last item that a claim_next of newestLoop was granted, in this batch or before it. Both are empty until a claim
+	// of the batch has got or joined an item.
+	newestKey, newestLoop string
 
-	granted int                     // bytes of the items in the answer
-	told    map[toldEnding]struct{} // the lost leases that the steps' answers have reported
-	ownTold []*boardpb.Ended        // lost leases that the answer to the whole batch must report
-	kept    []byte                  // the summaries of the steps, which are stored to answer a retry of the batch
+	// granted is the bytes of the items in the answer. Full is asked before a claim, so the last grant may take it beyond the limit.
+	granted int
+	// told has the lost leases that the steps' answers have reported, none of which is the batch's own loop's. Those are reported in the
+	// answer to the whole batch, and ownTold saves the ones that it would otherwise miss.
+	told    map[toldEnding]struct{}
+	ownTold []*boardpb.Ended
+	// kept has one summary for each step that was answered, in their order. It is stored to answer a retry of the batch.
+	kept []byte
 }
 
 // Mark notes the point to which Rewind goes back. The steps in between must not report lost leases, which Rewind cannot

@@ -186,4 +186,5 @@ func StatusRev(l *boardpb.Lease) uint64 { return cmp.Or(l.Lineage.GetStatusRev()
 
 // FeederCounts counts the feeders of a pattern: unfinished items whose completion would make triggers post items into
 // that pattern. A wait for the pattern includes the Awaited ones. The other fields say why it leaves a feeder out.
+// A feeder counts only once, in the first of Parked, Later, Paused and Stuck that applies, or else in Awaited.
 type FeederCounts struct{ Awaited, Later, Paused, Parked, Stuck uint64 }

@@ -18,9 +18,11 @@ import (
 // treeCanceller runs one step of such a cancel.
 type treeCanceller struct {
 	canceller
-	root     *boardpb.Lease // of the tree that is being walked
-	resumeAt cursor         // where the step before has stopped within the tree of items.From
-	stopped  string         // where this step has
+	root *boardpb.Lease // of the tree that is being walked; nil before the first
+	// resumeAt is where the step before has stopped within the tree of items.From. It is zero if that step stopped between two trees.
+	resumeAt cursor
+	// stopped is the cursor at which this step has stopped, and "" as long as it has finished each tree. No walk follows one that stops.
+	stopped string
 }
 
 func cancelTrees(c canceller) *boardpb.Result {

@@ -38,10 +38,12 @@ func CancelForgotten(x *state.Txn, f *boardpb.FollowUp) {
 
 // forgottenTree withdraws the items that a walk meets.
 type forgottenTree struct {
-	x              *state.Txn
-	job            string   // it has forgotten them
-	inputs         []string // what that job needs or comes after
-	spared         []state.Pattern
+	x   *state.Txn
+	job string // it has forgotten them, and is never withdrawn itself
+	// inputs is what that job needs or comes after. Those items and the ones that match spared stay, with their descendants.
+	inputs []string
+	spared []state.Pattern
+	// changes and moves count only for this commit, which ends when either reaches its limit.
 	changes, moves int
 }
 

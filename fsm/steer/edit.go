@@ -15,7 +15,7 @@ import (
 type editor struct {
 	*step
 	op     *boardpb.EditItems
-	cycles *state.CycleSearch
+	cycles *state.CycleSearch // one for all items of the step, so its Work is their sum
 }
 
 func edit(x *state.Txn, op *boardpb.EditItems) *boardpb.Result {

@@ -23,7 +23,7 @@ import (
 type source struct {
 	item       *boardpb.Lease
 	goesBack   bool            // this command sends its present result back
-	walks      []state.Waiters // iterators over the possible users that are still to be searched
+	walks      []state.Waiters // iterators over the possible users; only the first may be partly used, and finished ones are dropped
 	hasSkipped bool            // walks[0] has skipped an item that another source may make outdated
 	jobsFrom   string          // where the search for the jobs that have waited for it goes on, once the walks are over
 }

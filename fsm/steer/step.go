@@ -51,14 +51,22 @@ const descentShare = 16
 // step is as much of a cancel, retry or edit as fits into one commit. It walks the selected keys in order, and its answer
 // has the key at which the next step begins. (It has nothing to do with the saved steps of a job.)
 type step struct {
-	x        *state.Txn
-	items    *boardpb.Selection
-	pattern  state.Pattern
+	x     *state.Txn
+	items *boardpb.Selection
+	// pattern is set only if items has no list of keys.
+	pattern state.Pattern
+	// statuses begins as those of items, or as the command's default if it names none. It may share memory with the command, so
+	// it must not be changed in place.
 	statuses []boardpb.ItemStatus
-	upToRev  uint64
-	isAdmin  bool
-	tally    *boardpb.Tally
+	// An item that has changed after upToRev is not selected, and 0 sets no limit. A retry without one takes the board's rev at
+	// its first step. The answer carries it on to the next step.
+	upToRev uint64
+	// isAdmin says that the caller may change items whoever has posted them.
+	isAdmin bool
+	// tally is never nil, and counts only what this step does.
+	tally *boardpb.Tally
 
+	// listed is empty unless items asks for a list. It stops growing once listedBytes, its size, has passed maxListedBytes.
 	listed      []*boardpb.ListedItem
 	listedBytes int
 

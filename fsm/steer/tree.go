@@ -14,22 +14,29 @@ import (
 // its children, so an item is cancelled, and can post no more, before its children are listed. The walk can stop anywhere and go on
 // in a later commit. It stores no stack for that, because every child links to its parent.
 type treeWalk struct {
-	x     *state.Txn
-	root  *boardpb.Lease
+	x    *state.Txn
+	root *boardpb.Lease
+	// at is the item to which stage applies. Its record may be from before the visitor changed it, so move reads it anew for a visit.
+	// The walk is over when it is leaving root.
 	at    *boardpb.Lease
 	stage stage
-	mark  *boardpb.Lease // in the stage ofMarks: the last marked child that the walk has looked at, or nil
+	// mark is the last marked child that the walk has looked at in the stage ofMarks. It is nil again whenever the walk moves to another item.
+	mark *boardpb.Lease
 
-	above []family // of the ancestors of at, as far as this commit has met them; they save a search of the index for each child
+	// above has the families of the nearest ancestors of at, its parent's last. They only save a search of the index for each child, so
+	// a resumed walk begins with none.
+	above []family
 
-	hasTakenOver bool // this commit has linked a child anew, which the index shows only to the next one
+	// hasTakenOver says that this commit has linked a child anew, which the index shows only to the next one. The walk then stops
+	// before it lists any children.
+	hasTakenOver bool
 }
 
 // family is a parent, with the keys of some children that a walk has yet to visit.
 type family struct {
 	parent *boardpb.Lease
-	next   []string
-	isLast bool // no child follows those
+	next   []string // at most childrenAtOnce
+	isLast bool     // no child follows those
 }
 
 // childrenAtOnce is how many keys a family gets from one search.

@@ -16,7 +16,9 @@ type catchUp struct {
 	*poster
 	trigger *boardpb.Trigger
 	on      state.Pattern
-	stopped bool // this commit can take no more, so a later one must go on
+	// stopped says that this commit can take no more. The stored trigger's FromKey and FromNumber then name the first record that
+	// has not been dealt with, and a later commit begins there.
+	stopped bool
 }
 
 func (p *poster) catchUp(t *boardpb.Trigger) {

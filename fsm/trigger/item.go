@@ -20,13 +20,18 @@ const chainLink = " -> "
 
 // poster posts the items of one commit.
 type poster struct {
-	x          *state.Txn
-	mayRefuse  bool           // the write that set the trigger off can still be refused, so the item has the same room as that write
-	mayDiscard bool           // the Txn holds nothing but these posts, so the caller can discard it
-	numbered   map[string]int // how many keys each prefix has used
-	posted     int
-	passed     int  // records that catchUp has looked at
-	full       bool // an item did not fit
+	x *state.Txn
+	// mayRefuse says that the write which set off the present firing can still be refused, so the item has the same room as that write.
+	mayRefuse bool
+	// mayDiscard says that the Txn holds nothing but these posts, so the caller can discard it. It is never true beside mayRefuse.
+	mayDiscard bool
+	// numbered counts the keys that nextKey has tried under each prefix, including those that were taken.
+	numbered map[string]int
+	// posted counts items, and passed the records that catchUp has looked at. While both are 0 the commit goes on whatever its budget,
+	// so that each commit makes progress.
+	posted, passed int
+	// full says that an item did not fit. It then stays true and nothing more is posted, so a smaller item cannot overtake that one.
+	full bool
 }
 
 // post posts the item of one trigger for a firing, which describes the event that set the trigger off. It returns false if the board

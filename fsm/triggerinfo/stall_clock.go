@@ -21,7 +21,8 @@ const (
 	toleratedFailures = 5
 )
 
-// StallItems counts the items of a pattern.
+// StallItems counts the items of a pattern. An item is in at most one of Ready, Held, Delayed, Parked, Cancelled, Blocked, Later and
+// Questions, and a done one in none. So Retrying <= Delayed, Blocking <= Parked, and Failed + Postponed <= Due().
 type StallItems struct {
 	Ready, Held       int
 	Delayed           int // delayed by a worker; an item that was posted for later is not due
@@ -100,8 +101,11 @@ func (c *StallItems) unfinished() bool { return c.HasWork() || c.AwaitsAnswer() 
 
 // StallNews is what one commit did to the items of a pattern.
 type StallNews struct {
+	// Each of these is true if it holds for any item, so several can be. Ended is about an attempt that failed, expired or was released.
 	Completed, Ended, Parked bool
-	FirstFailures            uint32
+	// FirstFailures counts the attempts that failed or expired as the first since their item was posted or reopened. It is 0 unless
+	// Ended is true.
+	FirstFailures uint32
 }
 
 // NextStall returns the clock of a trigger after a commit. That is t.Stall itself if nothing needs storing, and nil if the clock stops.
