@@ -12,8 +12,6 @@ import (
 // share this one copy.
 var newBoardSettings, newBoardSchema = compileNewBoard()
 
-var level3BoardSettings = NewBoardSettings(Level3) // constant: they have the same schema as newBoardSettings
-
 func compileNewBoard() (*boardpb.BoardSettings, *Schema) {
 	settings := NewBoardSettings(Level4)
 	schema, bad := CompileSchema(settings.Namespaces)
@@ -25,16 +23,16 @@ func compileNewBoard() (*boardpb.BoardSettings, *Schema) {
 
 // NewBoardSettings are the settings of a board that is made without any at a feature level.
 //
-// From level 3 on, each namespace such as claims/* has a twin, claims/*/**, for the keys nested below it. The twins are
-// namespaces of their own, at the end of the table. So nothing changes for a program that refers to claims/* by its pattern or
-// by its position in the table.
+// Each namespace such as claims/* has a twin, claims/*/**, for the keys nested below it. The twins are namespaces of their
+// own, at the end of the table. So nothing changes for a program that refers to claims/* by its pattern or by its position in
+// the table.
 func NewBoardSettings(level uint32) *boardpb.BoardSettings {
 	settings := DefaultSettings()
-	if level < Level3 {
+	if newBoardsAreFlat(level) {
 		return settings
 	}
 	settings.MaxValueBytes, settings.MaxBoardBytes = boardpb.NewBoardValueBytes, boardpb.WholeBudget
-	if level >= Level4 {
+	if !newBoardsDiscardLogs(level) {
 		settings.KeepLogs = new(true)
 	}
 	for _, flat := range settings.Namespaces {
@@ -49,14 +47,14 @@ func NewBoardSettings(level uint32) *boardpb.BoardSettings {
 
 // unwrittenDefault is what readers see of the board "default" before its first write creates it.
 func (v *View) unwrittenDefault(cluster *published) (*boardpb.BoardSettings, *Schema, []*boardpb.NamespaceCounts) {
-	if v.cluster.Level < Level3 {
+	if newBoardsAreFlat(v.cluster.Level) {
 		return cluster.settings, cluster.schema, cluster.counts
 	}
 	counts := make([]*boardpb.NamespaceCounts, len(newBoardSchema.spaces))
 	for i, space := range newBoardSchema.spaces {
 		counts[i] = &boardpb.NamespaceCounts{Pattern: space.Pattern.String()}
 	}
-	if v.cluster.Level < Level4 {
+	if newBoardsDiscardLogs(v.cluster.Level) {
 		return level3BoardSettings, newBoardSchema, counts
 	}
 	return newBoardSettings, newBoardSchema, counts

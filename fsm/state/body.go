@@ -20,7 +20,7 @@ type BodyHasher struct {
 func (h *BodyHasher) Hash(c *boardpb.Command) [16]byte {
 	h.enc.wholeBody(c)
 	isLongOnBoard := len(h.enc.b) > longBodyBytes && c.Board != ClusterBoard
-	if isLongOnBoard && h.Level >= Level6 {
+	if isLongOnBoard && !hashesLongBodies(h.Level) {
 		return bodyChecksums(h.enc.b)
 	}
 	return h.enc.sum().Bytes()

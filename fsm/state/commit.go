@@ -133,11 +133,11 @@ type leaseChange struct {
 }
 
 // commitLeases takes many leases through one stage at a time, because all stages together do not fit into the
-// processor's cache for code. Below feature level 5 it keeps the released order, lease by lease.
+// processor's cache for code.
 func (x *Txn) commitLeases(at uint64) {
-	b, together := x.b, 1
-	if x.AtLevel(Level5) {
-		together = len(x.leaseChanges)
+	b, together := x.b, len(x.leaseChanges)
+	if commitsLeaseByLease(x) {
+		together = 1
 	}
 	for part := range slices.Chunk(leaseTable.staged(x).list, together) {
 		changes := x.leaseChanges[:len(part)]

@@ -151,7 +151,7 @@ func (x *Txn) movePath(old, f *boardpb.File) {
 }
 
 // dropDeletedFile forgets one file that was deleted when too many are remembered: the one that was
-// deleted first, so that loops have time to hear of a deletion. Level 1 takes the lowest number.
+// deleted first, so that loops have time to hear of a deletion.
 func (x *Txn) dropDeletedFile() {
 	if uint64(fileTable.on(x.b).len()) < x.b.head.files.count+MaxDeletedFiles {
 		return
@@ -161,7 +161,7 @@ func (x *Txn) dropDeletedFile() {
 		if f := r.newest(); f.Deleted && (first == nil || f.Rev < first.Rev) && fileTable.staged(x).lookup(key) == nil {
 			first = f
 		}
-		return first == nil || x.AtLevel(Level2)
+		return first == nil || !forgetsDeletedFilesByNumber(x)
 	})
 	if first == nil {
 		return

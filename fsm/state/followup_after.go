@@ -102,7 +102,7 @@ func (x *Txn) countGroups(advancing []*boardpb.FollowUp) {
 // whether it has. A follower of a pattern also waits until the pattern has had at least one item. matched says that this wait
 // is over.
 func (x *Txn) postponesFollowers(entry string, matched bool) bool {
-	if !x.AtLevel(Level4) {
+	if updatesAllWaitersAtOnce(x) {
 		return false
 	}
 	n := x.FollowerCount(entry)
@@ -123,7 +123,7 @@ func (x *Txn) postponeFollowers(entry string, matched bool) {
 // advanceFollowers updates as many followers of the entry f.Key as this commit can afford.
 func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 	taken := 0
-	if x.AtLevel(Level5) { // an earlier follow-up in this commit may have restarted this one
+	if !followUpsMissRestarts(x) { // an earlier follow-up in this commit may have restarted this one
 		f = x.followUp(followersLeft, f.Key)
 	}
 	next := x.walkKeys(&x.b.followers.pairs, f.Key, f.From, func(key string) bool {

@@ -95,7 +95,7 @@ func (x *Txn) advanceUnlink(f *boardpb.FollowUp, changed *leaseEdits) {
 // that. Otherwise a retry of one of them would take the missing prerequisite for a finished one.
 func (x *Txn) noteLost(old *boardpb.Lease) {
 	wasUnfinished := old.GetPosted() && !isDone(old)
-	if !wasUnfinished || !x.AtLevel(Level4) || x.followUp(lostLeft, old.Key) != nil {
+	if !wasUnfinished || forgetsLostPrerequisites(x) || x.followUp(lostLeft, old.Key) != nil {
 		return
 	}
 	// This Txn may have just ended one of the active dependents.

@@ -23,7 +23,7 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 	then := src.At(rev)
 	then.Keys("", func(_ string, k *Key) bool { k.newest(); return true })
 	then.PeekLeases("", func(_ string, l *boardpb.Lease) bool {
-		if s.AtLevel(Level3) && rev < src.Rev() {
+		if !forksIgnoreLostVersions(s) && rev < src.Rev() {
 			then.needNamed(l)
 		}
 		return true

@@ -93,11 +93,14 @@ func (s *State) IsLarge(board string) bool {
 		// as a small board, and copy what is left of it now.
 		return true
 	}
+	if treatsAllBoardsAsSmall(s) {
+		return false
+	}
 	b := s.boards[board]
 	// Some records are not in liveBytes: the tombstones of deleted keys, and the floors from which a fork's keys count their
 	// versions.
 	uncounted := entryTable.on(b).len() + floorTable.on(b).len()
-	return s.AtLevel(Level2) && b.head.liveBytes+entryOverhead*uint64(uncounted) > SmallBoardBytes
+	return b.head.liveBytes+entryOverhead*uint64(uncounted) > SmallBoardBytes
 }
 
 // Prepare resumes build until it has run for the given number of steps, counting those of earlier calls. It returns the

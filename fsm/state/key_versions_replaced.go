@@ -1,10 +1,6 @@
 package state
 
-import (
-	"math"
-
-	boardpb "raftboard/fsm/pb"
-)
+import boardpb "raftboard/fsm/pb"
 
 // A full board makes room by giving up versions that newer ones have replaced, in the order in which they were replaced. This
 // file keeps two lists in that order. board.old has the versions that may be given up. board.named has the "named" ones: those
@@ -98,30 +94,11 @@ func (b *board) followNames(item string, own *Key, old, l *boardpb.Lease) {
 }
 
 // oldestFirst calls each for all that this Txn may give up, starting at x.oldFrom. That is board.old, which also lists the earlier
-// states of leases and phases. Below feature level 3 the named versions may be given up too, so the two lists are merged.
+// states of leases and phases.
 func (x *Txn) oldestFirst(each func(replaced) bool) {
-	if x.AtLevel(Level3) || x.b.named.Len() == 0 {
-		x.b.old.Ascend(x.oldFrom, each)
+	if dropsNamedVersions(x) && x.b.named.Len() > 0 {
+		x.oldestFirstWithNamed(each)
 		return
 	}
-	from := x.oldFrom // where the walk through board.named continues
-	more := true      // false once each has asked to stop
-	// namedBefore visits the named versions that were replaced before end.
-	namedBefore := func(end replaced) {
-		x.b.named.Ascend(from, func(r replaced) bool {
-			if r.Before(end) {
-				more = each(r)
-			}
-			return more && r.Before(end)
-		})
-		from = end
-	}
-	x.b.old.Ascend(from, func(r replaced) bool {
-		namedBefore(r)
-		more = more && each(r)
-		return more
-	})
-	if more {
-		namedBefore(replaced{by: math.MaxUint64})
-	}
+	x.b.old.Ascend(x.oldFrom, each)
 }

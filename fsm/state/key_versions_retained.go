@@ -10,8 +10,7 @@ import (
 )
 
 // An item refers to some versions of keys: its input, its result, and while it is unfinished the partial work of its attempts.
-// This file says that the item "names" those versions. From feature level 3 on, the board keeps a version for as long as an item
-// names it.
+// This file says that the item "names" those versions. The board keeps a version for as long as an item names it.
 //
 // A key's history has no gaps, because reads of earlier revs rely on that. So when a named version has to leave the history, it
 // is "spared": it moves to sparedTable, and goes on counting against the board's size cap. While a replaced version is named and
@@ -116,16 +115,16 @@ func changedNames(key string, k *Key, old, l *boardpb.Lease, each func(key strin
 // IsNamed tells whether the board has to keep a version, because an item names it or a waiting job has pinned it.
 func (x *Txn) IsNamed(e *boardpb.Entry) bool {
 	k := x.Key(e.Key)
-	return x.AtLevel(Level3) && isNamed(k, e.Key, e.Version, e.ForClaim.GetKey, x.Lease) || x.isPinned(k, e.Key, e.Version)
+	return !dropsNamedVersions(x) && isNamed(k, e.Key, e.Version, e.ForClaim.GetKey, x.Lease) || x.isPinned(k, e.Key, e.Version)
 }
 
 // dropOldest takes the oldest version out of a key's history, and spares it if it is named or pinned.
 func (x *Txn) dropOldest(key string, k *Key) {
 	oldest := k.versions[0]
-	if x.AtLevel(Level3) {
+	if !dropsNamedVersions(x) {
 		x.recordPostedVersion(key, k)
 	}
-	named := x.AtLevel(Level3) && isNamed(k, key, oldest.Version, oldest.writtenFor, x.Lease)
+	named := !dropsNamedVersions(x) && isNamed(k, key, oldest.Version, oldest.writtenFor, x.Lease)
 	if named || x.isPinned(k, key, oldest.Version) {
 		sparedTable.put(x, sparedKey(key, oldest.Version), oldest, false)
 	} else {

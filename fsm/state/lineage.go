@@ -11,7 +11,7 @@ import (
 
 // The lineage of an item is what it comes from: the items that it needs, those that it comes after, and the one whose
 // result made a trigger post it. This file connects each change of an item with the rules that package lineage lists.
-// All of them need feature level 5. In these files, a follower is an item that comes after others.
+// In these files, a follower is an item that comes after others.
 
 // lineageIndex is what a board derives for the rules of lineage.
 // A firing is a stored event for which triggers still have to post items. They "owe" those items.
@@ -62,10 +62,10 @@ func needsStatusRev(l *boardpb.Lease) bool {
 func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 	staysPosted := old.GetPosted() && l.Posted
 	keepsStatusAtNewRev := staysPosted && old.Rev != l.Rev && old.Status() == l.Status() // as with an edit or a checkpoint
-	if keepsStatusAtNewRev && x.AtLevel(Level5) && needsStatusRev(l) {
+	if keepsStatusAtNewRev && !forgetsStatusRev(x) && needsStatusRev(l) {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.StatusRev = lineage.StatusRev(old) })
 	}
-	if !x.AtLevel(Level5) || !hasLineage(l) {
+	if ignoresLineage(x) || !hasLineage(l) {
 		return
 	}
 	forgetVerdicts(old, l)
@@ -123,7 +123,7 @@ func forgetVerdicts(old, l *boardpb.Lease) {
 
 // tellDescendants passes a staged change of an item on to what comes from it.
 func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
-	if !x.AtLevel(Level5) {
+	if ignoresLineage(x) {
 		return
 	}
 	isDeleted := old.GetPosted() && !l.GetPosted()
@@ -147,7 +147,7 @@ func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
 // NoteCompletion runs before a held item becomes done. resultRef is "" if the item has no result. It returns l or a changed copy,
 // which the caller must use from then on.
 func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease {
-	if !x.AtLevel(Level5) {
+	if ignoresLineage(x) {
 		return l
 	}
 	// Jobs that wait for this item are told as soon as it is staged, so it needs its ResultRef already.
@@ -179,7 +179,7 @@ func (x *Txn) noteRemoval(l *boardpb.Lease) {
 		x.recheckFollowers(l.Key)
 		x.dropUses(l.Key, "")
 	}
-	if isDone(l) && x.AtLevel(Level5) {
+	if isDone(l) && !ignoresLineage(x) {
 		x.countGone(l)
 		x.handDownCause(l)
 		// The commit will walk the refs that the result was made from. That work is charged now, so that a purge stops within its

@@ -115,7 +115,7 @@ func (x *Txn) restOnInput(ref string) {
 	key, _ := splitRef(strings.TrimPrefix(ref, "kv:"))
 	l := x.Lease(key)
 	result := x.HeaderAt(splitRef(l.GetResultRef()))
-	if !x.AtLevel(Level5) || result == nil || EntryRef(result) == ref {
+	if ignoresLineage(x) || result == nil || EntryRef(result) == ref {
 		return
 	}
 	input := keyRef(key, l.PostedVersion)

@@ -20,7 +20,7 @@ import (
 func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
 	// Only a citation, an item that a trigger has yet to post, or an Ancestry can rest on a version.
 	hasDependents := x.b.citing.Len()+len(x.cited)+x.b.firingBytes+x.b.lineage.ancestry.memory != 0
-	if !hasDependents || !x.AtLevel(Level5) {
+	if !hasDependents || ignoresLineage(x) {
 		return nil
 	}
 	add := func(e *boardpb.Entry) {
@@ -122,7 +122,7 @@ func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boar
 // as a triggered item cites its cause. It also may if the ref can have been an input of item, the item whose job sent the
 // command.
 func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
-	if !x.AtLevel(Level5) || ref.Number == 0 {
+	if ignoresLineage(x) || ref.Number == 0 {
 		return false
 	}
 	for source := range lineage.Sources(x.Lease(item)) {

@@ -143,7 +143,7 @@ func (x *Txn) NextChildren(parent, behind *boardpb.Lease, limit int) (keys []str
 	return keys
 }
 
-// HasChildren tells whether an item had children before this Txn. Below feature level 7, no rule asks.
+// HasChildren tells whether an item had children before this Txn.
 func (x *Txn) HasChildren(l *boardpb.Lease) bool {
 	return x.b.family != nil && !handsOnAnyResult(x) && len(x.NextChildren(l, nil, 1)) > 0
 }

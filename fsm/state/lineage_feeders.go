@@ -72,7 +72,7 @@ func (b *Board) OwedItems(patterns ...Pattern) (n uint64) {
 // OwedItems is Board.OwedItems for the pattern of a claim. What this Txn staged does not show.
 func (x *Txn) OwedItems(p Pattern) (n uint64) {
 	eachOwed(&x.b.lineage.owed.byKey, x.b.triggers.awaited, func(prefix string, items uint64) {
-		if x.AtLevel(Level5) && !p.Literal() && postsInto(prefix, p) {
+		if !ignoresFeeders(x) && !p.Literal() && postsInto(prefix, p) {
 			n += items
 		}
 	})
@@ -148,7 +148,7 @@ func (x *Txn) mayStopFeeder(l *boardpb.Lease, edited, stopped bool) bool {
 
 // IsFed tells whether l, which may be nil, comes after a pattern that a trigger may still post items into.
 func (x *Txn) IsFed(l *boardpb.Lease) bool {
-	if len(l.GetAfter()) == 0 || !x.AtLevel(Level5) {
+	if len(l.GetAfter()) == 0 || ignoresFeeders(x) {
 		return false
 	}
 	patterns := widestPatterns(l.After)
@@ -178,7 +178,7 @@ func (x *Txn) mayHoldUpFeeders(l *boardpb.Lease) bool {
 // RecheckFeeders makes the followers that come after the items of triggers look for a feeder again. The prefixes are those
 // of triggers that this Txn has added, or has made owe items.
 func (x *Txn) RecheckFeeders(prefixes ...string) {
-	if !x.AtLevel(Level5) || x.b.after.followed == 0 {
+	if ignoresFeeders(x) || x.b.after.followed == 0 {
 		return
 	}
 	// Only the first call in a Txn also covers the triggers that were there before.
@@ -222,7 +222,7 @@ func (x *Txn) recheckOwed(f *boardpb.Firing) {
 		x.RecheckFeeders()
 	}
 	for _, t := range f.Triggers {
-		if x.AtLevel(Level5) && x.b.lineage.owed.of(t.Post) == 0 && !slices.Contains(x.newlyOwed, t.Post) {
+		if !ignoresFeeders(x) && x.b.lineage.owed.of(t.Post) == 0 && !slices.Contains(x.newlyOwed, t.Post) {
 			x.newlyOwed = append(x.newlyOwed, t.Post)
 			x.RecheckFeeders(t.Post)
 			// RecheckFeeders uses an index that lacks the followers which this Txn has posted. They are handled here, once for

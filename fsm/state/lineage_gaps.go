@@ -40,9 +40,8 @@ func (x *Txn) noteGaps(old, l *boardpb.Lease) {
 		return
 	}
 	lineage.Change(l, func(v *boardpb.Lineage) {
-		// Below feature level 7, only the feeders count that a search has passed over.
 		if handsOnAnyResult(x) {
-			gaps.Feeders = v.Gaps.Feeders
+			gaps.Feeders = v.Gaps.Feeders // only those that a search has passed over
 		}
 		// OutdatedRev is the rev at which the item was marked as outdated. The old mark stays only if the item's trigger fired for
 		// an outdated result. Otherwise this grant judges the item anew.
@@ -115,7 +114,7 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 		if outdated {
 			gaps.OutdatedBy = cmp.Or(gaps.OutdatedBy, source.Name)
 		}
-		if doubtful && x.AtLevel(Level6) {
+		if doubtful && !doubtsStopAtFirstResult(x) {
 			gaps.DoubtfulSource = cmp.Or(gaps.DoubtfulSource, source.Name)
 		}
 	}

@@ -63,7 +63,7 @@ func (b *board) wants(entry string, rev uint64) bool {
 
 // SpareExpired keeps an expired item if a follower waits for it, and tells whether it has.
 func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
-	if !x.AtLevel(Level5) || x.b.after.followed+len(x.b.lineage.parked) == 0 {
+	if retentionIgnoresFollowers(x) || x.b.after.followed+len(x.b.lineage.parked) == 0 {
 		return false
 	}
 	if handsOnAnyResult(x) && !x.hasResultFiles(l) {

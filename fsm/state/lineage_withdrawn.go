@@ -32,7 +32,7 @@ func (b *Board) HasMarks() bool { return b.Invalidations() > 0 || b.HasWithdrawn
 // HasWithdrawnItems tells whether the result, the input or the saved work of some item no longer stands.
 func (b *Board) HasWithdrawnItems() bool {
 	pairs := treesOf(b).outdated
-	return pairs != nil && pairs.Len() > 0 && b.AtLevel(Level7)
+	return pairs != nil && pairs.Len() > 0 && !handsOnAnyResult(b)
 }
 
 // ValueMark is Mark for a reader who gets a value without its item. It also says whether the value is an outdated result.

@@ -69,7 +69,7 @@ func (b *board) followMark(ref string) {
 	}
 }
 
-// dropMarks gives up to limit marks up that nothing needs, while more says so. From level 2 on the
+// dropMarks gives up to limit marks up that nothing needs, while more says so. The
 // oldest of them stays: it tells readers that a broken chain of citations may hide an invalidation.
 func (x *Txn) dropMarks(limit int, more func() bool) {
 	var oldest *boardpb.Invalidation
@@ -82,7 +82,7 @@ func (x *Txn) dropMarks(limit int, more func() bool) {
 		if v == nil || slices.Contains(x.cited, ref) {
 			return true
 		}
-		if x.AtLevel(Level2) && (oldest == nil || v.Rev < oldest.Rev) {
+		if !dropsEveryIdleMark(x) && (oldest == nil || v.Rev < oldest.Rev) {
 			oldest, v = v, oldest
 		}
 		if v != nil {

@@ -16,7 +16,7 @@ func (x *Txn) Member(name string) *boardpb.Member {
 
 // MemberFor is a copy of a member's record, to be changed and put; nil if there is no room for
 // another. A guest, who was never registered, gives way when he has been silent for the window of
-// the limits. From level 2 on, an ended member gives way too.
+// the limits. An ended member gives way too.
 func (x *Txn) MemberFor(name string) *boardpb.Member {
 	if m := x.Member(name); m != nil {
 		return CloneMember(m)
@@ -28,7 +28,7 @@ func (x *Txn) MemberFor(name string) *boardpb.Member {
 }
 
 func (x *Txn) makeRoomForMember() bool {
-	if !x.AtLevel(Level2) {
+	if onlyGuestsGiveWay(x) {
 		return memberTable.on(x.b).len() < MaxMembers || x.dropGuest()
 	}
 	return stagedLen(x, memberTable) < MaxMembers || x.dropGuest() || x.dropEndedMember()
@@ -56,7 +56,7 @@ func (x *Txn) dropEndedMember() bool {
 func (x *Txn) dropGuest() (dropped bool) {
 	window := FileLimitsOf(x.Settings()).WindowMs
 	memberTable.on(x.b).index.Scan(func(name string, r *Record[*boardpb.Member]) bool {
-		if x.AtLevel(Level2) && memberTable.staged(x).lookup(name) != nil {
+		if !ignoresStagedMembers(x) && memberTable.staged(x).lookup(name) != nil {
 			return true // this Txn has dropped it or heard from it
 		}
 		m := r.newest()
@@ -119,7 +119,7 @@ func (x *Txn) TellEnded(loop string, upTo uint64) {
 
 // SkipEndedMembers keeps a new loop from being told of the members that ended before it was opened.
 func (x *Txn) SkipEndedMembers(loop string) {
-	if x.AtLevel(Level2) && memberTable.on(x.b).len() > 0 {
+	if !tellsOfEarlierEndings(x) && memberTable.on(x.b).len() > 0 {
 		x.TellEnded(loop, x.Head())
 	}
 }

@@ -109,7 +109,7 @@ func (x *Txn) removable(d *boardpb.Digest, messages []*boardpb.Posted) map[uint6
 			continue
 		}
 		// Without a stub of its answer, a question would be open again on a node that loads a snapshot.
-		closes := x.AtLevel(Level3) && !answered[m.Parent] && x.b.answersQuestion(m)
+		closes := !archivesDropAnswers(x) && !answered[m.Parent] && x.b.answersQuestion(m)
 		if closes {
 			answered[m.Parent] = true
 		}

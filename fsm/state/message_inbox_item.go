@@ -89,7 +89,7 @@ func (x *Txn) forgetAttemptPosition(old, l *boardpb.Lease) {
 		return
 	}
 	isSameAttempt := l.GetPosted() && l.Generation == old.Generation
-	if isSameAttempt || isEmpty(x, watermarkTable) || !x.AtLevel(Level4) {
+	if isSameAttempt || isEmpty(x, watermarkTable) || attemptsHaveNoInbox(x) {
 		return
 	}
 	if w := x.Watermark(attemptReader, old.Key, old.Generation); w != nil {

@@ -139,7 +139,7 @@ func (x *Txn) ItemKeys(from string, each func(key string, status boardpb.ItemSta
 
 // notePosting sets the fields of a lease that describe its item when the key is posted, and clears them when the item is deleted.
 func (x *Txn) notePosting(old, l *boardpb.Lease) {
-	if old != nil && old.Posted != l.Posted && x.AtLevel(Level3) {
+	if old != nil && old.Posted != l.Posted && !itemsInheritAttempts(x) {
 		forgetPast(l)
 	}
 	switch {
@@ -149,7 +149,7 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 		x.handUpChildren(old)
 		x.noteLost(old)
 		x.endRunsOf(old)
-	case !old.GetPosted() && x.AtLevel(Level2):
+	case !old.GetPosted() && !postsGoUnrecorded(x):
 		l.PostedVersion = x.Key(l.Key).NewestVersion()
 		l.PostedPos = x.takeQueuePos()
 		l.HasAttachments = x.HasAttachments() && x.Key(l.Key).Live() && x.Key(l.Key).newest().lists&listsFiles != 0

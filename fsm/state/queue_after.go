@@ -130,7 +130,7 @@ func (x *Txn) afterGroup(entry string) *afterGroup {
 
 // findGroup is like board.afterGroup, but keeps the counting within the work budget of the Raft log entry.
 func (x *Txn) findGroup(entry string) (g *afterGroup, made bool) {
-	if !x.AtLevel(Level4) || !strings.Contains(entry, "*") {
+	if updatesAllWaitersAtOnce(x) || !strings.Contains(entry, "*") {
 		return x.b.afterGroup(entry)
 	}
 	p, _ := ParsePattern(entry)
@@ -338,8 +338,7 @@ func (x *Txn) followQueue(queue Pattern, finished bool) (released bool) {
 		if x.postponesFollowers(entry, noneWillCome) {
 			// A follow-up will update the followers, so the result has to come from the counts.
 			if !released && noneWillCome && !x.afterGroup(entry).matched() {
-				// Below level 5, the result assumes that a follower still waited.
-				released = x.b.lineage.unmatched[entry] > 0 || !x.AtLevel(Level5)
+				released = x.b.lineage.unmatched[entry] > 0 || assumesFollowerStillWaits(x)
 			}
 			return
 		}

@@ -13,14 +13,14 @@ import (
 // finished items, may have removed that match. It still counts, because the waiting item may simply have been posted late. The
 // board counts removed items in groups of similar keys (see queue_removed_counts.go).
 //
-// A pipeline may run again under the same keys. So from feature level 4 on, removed items stop counting when their run is
-// over, and the next run begins as the first one did.
+// A pipeline may run again under the same keys. So removed items stop counting when their run is over, and the next run
+// begins as the first one did.
 
 // matchesRemoved tells whether a removed item counts as the first match of a pattern.
 func (x *Txn) matchesRemoved(p Pattern) bool {
 	removed, _ := lookup(x, removedTable, removedKey)
 	return slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool {
-		stillCounts := g.DoneWallMs != 0 || g.CancelledWallMs != 0 || !x.AtLevel(Level4) // EndRun clears these times
+		stillCounts := g.DoneWallMs != 0 || g.CancelledWallMs != 0 || removedItemsMatchForever(x) // EndRun clears these times
 		return stillCounts && p.Covers(groupPattern(g))
 	})
 }
@@ -29,7 +29,7 @@ func (x *Txn) matchesRemoved(p Pattern) bool {
 // match (isMatch), its group gets the time at which the item ended.
 func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
 	one := removedKeyGroup(l.Key) // a group of this item alone, which countRemoved adds to the board's groups
-	isMatch := byRetention && l.Posted && x.AtLevel(Level4)
+	isMatch := byRetention && l.Posted && !removedItemsMatchForever(x)
 	Patterns(l.After, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)
 		// An item that matches a pattern in its own After does not count. Otherwise it would be its own first match when it is
@@ -50,7 +50,7 @@ func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
 	} else if isMatch {
 		one.DoneWallMs = max(1, l.EndedWallMs)
 	}
-	if (!isDone(l) || !l.Posted) && x.AtLevel(Level5) {
+	if (!isDone(l) || !l.Posted) && !removalsCountAsDone(x) {
 		one.Unfinished = 1
 	}
 	x.countRemoved(one)
@@ -62,7 +62,7 @@ const maxEndedRuns = 16
 // endRunsOf is called when an item is removed. If the item was done, this ends the run of each pattern that it came after. It
 // also records that the run is over, so that its items do not count as a match if retention removes them later.
 func (x *Txn) endRunsOf(l *boardpb.Lease) {
-	if !isDone(l) || !x.AtLevel(Level4) {
+	if !isDone(l) || removedItemsMatchForever(x) {
 		return
 	}
 	Patterns(l.After, func(entry string, _ uint32) {

@@ -29,7 +29,10 @@ type CycleSearch struct {
 // It searches from l to the items that wait for it, which are few for a new item.
 func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
 	hasNoWaiters := l.Dependents == 0 && x.hasOnlyNeeds()
-	if hasNoWaiters || x.AtLevel(Level4) && !x.waitsForWaiters(l) {
+	if hasNoWaiters {
+		return nil
+	}
+	if !cycleSearchesAreExhaustive(x) && !x.waitsForWaiters(l) {
 		return nil
 	}
 	needs, after := map[string]bool{}, patternMap[Pattern]{}
@@ -40,7 +43,7 @@ func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
 	}
 	// An After that stays closes no new cycle. It also differs from item to item, so whether a shared search found a cycle through
 	// it would depend on the items that came before.
-	onlyNeedsCount := s.SameWaits && x.AtLevel(Level6)
+	onlyNeedsCount := s.SameWaits && !sharedSearchesFollowAfter(x)
 	if !onlyNeedsCount {
 		for _, entry := range l.After {
 			p, _ := ParsePattern(entry)
@@ -90,9 +93,7 @@ func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lea
 			break
 		}
 		if Covers(g.pattern, l) && !s.entered[g.pattern.text] {
-			// Below feature level 4 this stores false, so the entry's followers may be visited again. That must stay so for an
-			// older log to replay alike, because the visits count in s.Work, which decides where a commit ends.
-			s.entered[g.pattern.text] = x.AtLevel(Level4)
+			s.entered[g.pattern.text] = !cycleSearchesAreExhaustive(x)
 			x.followersOf(g.pattern.text, visit)
 		}
 	}
@@ -184,7 +185,7 @@ func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 	if n.isEntry {
 		eachPair(&x.b.followers.pairs, n.name+"\x00", func(_, key string) bool {
 			staged := leaseTable.staged(x).lookup(key)
-			hasLostEntry := staged != nil && x.AtLevel(Level6) && !slices.Contains(staged.v.GetAfter(), n.name)
+			hasLostEntry := staged != nil && !cycleSearchesFollowDroppedEntries(x) && !slices.Contains(staged.v.GetAfter(), n.name)
 			return hasLostEntry || add(key)
 		})
 		// With an empty index, linked visits only the followers that this Txn has added.

@@ -37,7 +37,7 @@ func (size *daySize) add(u *boardpb.Usage, sign int32) {
 func isSeries(u *boardpb.Usage) bool { return strings.HasSuffix(u.GetPattern(), "/") }
 
 func (x *Txn) countEventInDay(ev *boardpb.Event) {
-	if column := dayhistory.ColumnOf(ev.Kind); column > 0 && x.AtLevel(Level5) && !isOfPhaseOrLock(ev) {
+	if column := dayhistory.ColumnOf(ev.Kind); column > 0 && !lacksDayHistory(x) && !isOfPhaseOrLock(ev) {
 		x.daySeries(ev.Key).Newest[column]++
 	}
 }
@@ -49,7 +49,7 @@ func isOfPhaseOrLock(ev *boardpb.Event) bool {
 // countLeaseInDay runs before the new lease is stored.
 func (x *Txn) countLeaseInDay(key string, old, l *boardpb.Lease) {
 	staysInColumn := old.Pending() == l.Pending() && isHeld(old) == isHeld(l)
-	if staysInColumn || !x.AtLevel(Level5) || IsLock(key) {
+	if staysInColumn || lacksDayHistory(x) || IsLock(key) {
 		return
 	}
 	d := x.daySeries(key)

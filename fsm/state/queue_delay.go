@@ -6,17 +6,17 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// After an election, deadlines are extended by a grace period, which protects holders who could not renew their leases. From
-// feature level 2 on, the grace does not extend the delays of items or the timeouts of waits, because nobody renews those. So a
-// delay or a wait may be over while an earlier deadline of a lease is still extended. To find them, State.delays lists delays and
-// waits a second time, without the leases.
+// After an election, deadlines are extended by a grace period, which protects holders who could not renew their leases. The
+// grace does not extend the delays of items or the timeouts of waits, because nobody renews those. So a delay or a wait may be
+// over while an earlier deadline of a lease is still extended. To find them, State.delays lists delays and waits a second time,
+// without the leases.
 
 // DelayEnd is the board time at which the delay of an item is over.
 func DelayEnd(c *boardpb.ClusterRecord, l *boardpb.Lease) int64 {
-	if c.Level >= Level2 {
-		return l.FreeTMs
+	if graceExtendsDelays(c) {
+		return when(c, l.FreeTMs)
 	}
-	return when(c, l.FreeTMs)
+	return l.FreeTMs
 }
 
 // TimeLimitEnd is the board time at which the attempt under a held lease fails, however often it is renewed.
@@ -29,13 +29,16 @@ func TimeLimitEnd(l *boardpb.Lease) int64 {
 
 // WaitIsOver tells whether the time of a wait has run out.
 func (x *Txn) WaitIsOver(w *boardpb.Wait) bool {
-	return x.Passed(w.UntilTMs) || x.AtLevel(Level2) && x.T() >= w.UntilTMs
+	if graceExtendsDelays(x.s.cluster) {
+		return x.Passed(w.UntilTMs)
+	}
+	return x.Passed(w.UntilTMs) || x.T() >= w.UntilTMs
 }
 
 // delaysInGrace calls each for the deadlines of delays, waits and the windows of queue rules that are over, but that Passed does
 // not report yet because it adds the grace.
 func (s *State) delaysInGrace(each func(Deadline) bool) {
-	if s.T() < s.cluster.GraceUntilMs && s.AtLevel(Level2) {
+	if s.T() < s.cluster.GraceUntilMs && !graceExtendsDelays(s.cluster) {
 		s.delays.Ascend(Deadline{T: s.T() - GraceCapMs + 1}, func(d Deadline) bool { return d.T <= s.T() && each(d) })
 	}
 }

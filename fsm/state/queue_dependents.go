@@ -120,9 +120,10 @@ func (n *newLinks) index() {
 
 // rewire notes that this Txn has set an item's Needs or After, so that the method linked finds the item before the commit.
 func (x *Txn) rewire(l *boardpb.Lease) {
-	if x.AtLevel(Level3) {
-		x.newLinks.unindexed = append(x.newLinks.unindexed, itemLinks{l.Key, l.Needs, l.After})
+	if missesStagedLinks(x) {
+		return
 	}
+	x.newLinks.unindexed = append(x.newLinks.unindexed, itemLinks{l.Key, l.Needs, l.After})
 }
 
 // linked calls each for the items that have head in their Needs or their After. The function list picks that field from an item.

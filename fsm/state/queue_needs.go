@@ -88,7 +88,7 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 			unmet++
 		}
 		x.s.budget.Spend(limits.ChangeWork)
-		if x.AtLevel(Level4) && leaseTable.staged(x).lookup(key) == nil { // this Txn changes the prerequisite for the first time
+		if !pricesPrerequisitesAsNew(x) && leaseTable.staged(x).lookup(key) == nil { // this Txn changes the prerequisite for the first time
 			x.relinked++
 		}
 		next := CloneLease(need)
@@ -114,7 +114,7 @@ func (x *Txn) updateDependents(old, l *boardpb.Lease) {
 	if l.Dependents == 0 || isDone(old) == isDone(l) {
 		return
 	}
-	if x.AtLevel(Level4) && x.postponesUnmet(l) {
+	if !updatesAllWaitersAtOnce(x) && x.postponesUnmet(l) {
 		return
 	}
 	leaseTable.staged(x).reserve(int(l.Dependents))
@@ -150,8 +150,7 @@ func sameUntriedItem(old, l *boardpb.Lease) bool {
 	return l.PostedVersion > 0 && l.PostedVersion == old.PostedVersion
 }
 
-// Dependents calls each for the items that need l and are neither done nor cancelled. Below feature level 3,
-// items that this Txn posted or reopened do not show.
+// Dependents calls each for the items that need l and are neither done nor cancelled.
 func (x *Txn) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
 	x.linked(x.b.activeDependents(), l.Key, activeNeeds, func(dependent *boardpb.Lease) bool { return !IsPrerequisite(l, dependent) || each(dependent) })
 }

@@ -238,13 +238,6 @@ func (s *section) matching(p Pattern) (items []queued) {
 	return items
 }
 
-// NextQueued is the first ready item of a namespace whose position is above after. pos is 0 if there is none. It serves feature
-// level 1, which has neither assignees nor rules. What this Txn staged does not show.
-func (x *Txn) NextQueued(s *Space, after uint64) (pos uint64, key string) {
-	item := x.b.queueOf(s).plain.first(after, nil)
-	return item.pos, item.key
-}
-
 // CoversAll tells whether a pattern covers all keys of the namespaces, so that it can use their queues and counts as its own.
 func CoversAll(p Pattern, spaces []*Space) bool {
 	for _, s := range spaces {

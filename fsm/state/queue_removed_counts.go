@@ -56,7 +56,7 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 // record without the flag Incomplete. A board that lacks the record has either forgotten nothing, or did so at a feature level
 // that kept no counts.
 func (x *Txn) startCounting() {
-	if x.AtLevel(Level3) && x.head.forgottenRev == 0 {
+	if !removalsGoUncounted(x) && x.head.forgottenRev == 0 {
 		old, _ := lookup(x, removedTable, removedKey)
 		x.stageRemovedCounts(&boardpb.Removed{Runs: old.GetRuns()})
 	}
@@ -80,10 +80,10 @@ func absorb(g, other *boardpb.RemovedGroup) {
 }
 
 func (x *Txn) countRemoved(one *boardpb.RemovedGroup) {
-	if !x.AtLevel(Level3) {
+	if removalsGoUncounted(x) {
 		return
 	}
-	if x.AtLevel(Level6) {
+	if !removalsLackPosition(x) {
 		one.RemovedPos = x.NextQueuePos()
 	}
 	old, _ := lookup(x, removedTable, removedKey)
@@ -181,7 +181,7 @@ func (b *Board) Removed(p Pattern) (atLeast, atMost uint64, incomplete bool) {
 			atMost += g.Count
 		}
 	}
-	forgotUncounted := removed == nil && b.head.forgottenRev > 0 && b.AtLevel(Level2)
+	forgotUncounted := removed == nil && b.head.forgottenRev > 0 && !hidesUncountedRemovals(b)
 	return atLeast, atMost, removed.GetIncomplete() || forgotUncounted
 }
 

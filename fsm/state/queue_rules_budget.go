@@ -115,7 +115,7 @@ func (x *Txn) underBudgetNamed(key, name string) bool {
 func (x *Txn) addLateReport(s *boardpb.Spending, p *boardpb.Previous, before, after float64, first bool) {
 	completed := p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
 	s.EndedCost += after - before
-	if x.AtLevel(Level6) {
+	if !budgetsUsePlainMean(x) {
 		priceLateReport(s, before, after, completed)
 	}
 	// If the attempt completed while this budget existed, endSpending has already counted it in Ended.
@@ -145,7 +145,7 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 	if !isHeld(old) || isHeld(l) || !x.underBudget(l.Key) {
 		return
 	}
-	if x.AtLevel(Level6) && x.isLost(old, l.EndedBy) {
+	if !lostAttemptsGoUncharged(x) && x.isLost(old, l.EndedBy) {
 		x.chargeLost(old)
 	}
 	item := x.ItemCounts(l.Key)
@@ -188,12 +188,12 @@ func (x *Txn) addEndedAttempt(s *boardpb.Spending, a *endedAttempt) {
 	case a.completed && s.LastEnding != a.ending:
 		s.Unreported++
 	}
-	paidByBatch := x.AtLevel(Level6) && x.batchHasReported(a.log, s.Budget.Name)
+	paidByBatch := !budgetsIgnoreBatchReports(x) && x.batchHasReported(a.log, s.Budget.Name)
 	// A failed attempt that cost nothing stays out of the mean. Otherwise an outage would make jobs seem free.
 	if !a.completed && cost == 0 && !paidByBatch {
 		return
 	}
-	if x.AtLevel(Level6) {
+	if !budgetsUsePlainMean(x) {
 		inBatch := s.LastEnding == a.ending || a.log.GetSharesKey() != ""
 		priceEnding(s, cost, x.hasReported(a.held.Key, a.held.Generation, s.Budget.Name), inBatch)
 	}
@@ -209,7 +209,7 @@ func (x *Txn) addEndedAttempt(s *boardpb.Spending, a *endedAttempt) {
 // reusesWork tells whether an attempt may need no paid call. That is so if it only has to merge or store work that an earlier
 // attempt finished, or if it resumes from saved steps.
 func (x *Txn) reusesWork(held *boardpb.Lease) bool {
-	resumes := x.AtLevel(Level6) && x.HasSteps(held.Key)
+	resumes := !budgetsIgnoreSavedSteps(x) && x.HasSteps(held.Key)
 	return resumes || x.ItemReview(held.Key) != nil || held.FinishedOn != ""
 }
 

@@ -145,7 +145,7 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	records := recordSource(func(each func(*boardpb.SnapshotRecord) error) error {
 		return s.brought(name, func(i int) bool { return loader.takeOver(name, brought[i]) }, each)
 	})
-	if proves || !s.AtLevel(Level3) {
+	if proves || restoresAlwaysExport(s) {
 		records = saved.Export
 	}
 	if changes, notes, _ := Retention(saved.settings); Hoards(saved.settings) && changes+notes > s.EventRoom(name) {
@@ -159,7 +159,7 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	})
 	shift := s.shiftFrom(saved)
 	if err := records(func(r *boardpb.SnapshotRecord) error {
-		if s.AtLevel(Level4) {
+		if !restoresKeepSavedTimes(s) {
 			shift.apply(r)
 		}
 		if !s.rebase(r) {
@@ -235,7 +235,7 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 	case *boardpb.SnapshotRecord_Loop:
 		v.Loop.CheckTMs = min(v.Loop.CheckTMs, s.T()+EndedKeptMs)
 	case *boardpb.SnapshotRecord_Lease:
-		if l := v.Lease; isDone(l) && s.AtLevel(Level2) { // keep_done_ms starts anew, or it could empty a backup at once
+		if l := v.Lease; isDone(l) && !restoresKeepAgeOfDone(s) { // keep_done_ms starts anew, or it could empty a backup at once
 			l.AcquiredTMs, l.EndedTMs = s.T()-(l.EndedTMs-l.AcquiredTMs), s.T()
 		} else if l.Cancelled {
 			l.EndedTMs = s.T()

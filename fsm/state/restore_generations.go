@@ -33,7 +33,7 @@ func (x *Txn) Reincarnate(incarnation string) {
 func (x *Txn) liftedGeneration() uint64 {
 	floor := x.head.restores * RestoredGenerations
 	// Each recovery raises the count above missedRestores, so a cluster with a lower count was never recovered.
-	if x.s.cluster.Restores > missedRestores && x.AtLevel(Level2) {
+	if x.s.cluster.Restores > missedRestores && !recoveriesReuseGenerations(x.s) {
 		return max(floor, x.s.boards[ClusterBoard].head.generationFloor)
 	}
 	return floor
@@ -42,7 +42,7 @@ func (x *Txn) liftedGeneration() uint64 {
 // recoveredRestores is the count of restores that a new board starts with, which is 0 unless the cluster was recovered.
 // The board's backups carry the count to other clusters, so that generations stay high enough there too.
 func (s *State) recoveredRestores() uint64 {
-	if cluster := s.boards[ClusterBoard]; cluster != nil && s.AtLevel(Level2) {
+	if cluster := s.boards[ClusterBoard]; cluster != nil && !recoveriesReuseGenerations(s) {
 		return cluster.head.generationFloor / RestoredGenerations
 	}
 	return 0

@@ -8,9 +8,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// timeShift turns the board times of a saved board into those of this cluster, from feature level 4 on. Each cluster has its own
-// clock for board time, so a restored deadline would mean nothing without the shift. by is the amount to add, and now is this
-// cluster's board time.
+// timeShift turns the board times of a saved board into those of this cluster. Each cluster has its own clock for board time,
+// so a restored deadline would mean nothing without the shift. by is the amount to add, and now is this cluster's board time.
 type timeShift struct {
 	by, now  int64
 	earliest int64 // of the times in a sliding window

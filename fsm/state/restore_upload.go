@@ -16,8 +16,8 @@ import (
 )
 
 // A restore uploads a backup in parts, which the cluster stores until the last one has come. A backup spells out the lists
-// and texts that the states of a lease or a phase share in memory, so it can be many times as large as its board. From
-// feature level 4 on, the cluster therefore stores an upload in a compact form.
+// and texts that the states of a lease or a phase share in memory, so it can be many times as large as its board. The
+// cluster therefore stores an upload in a compact form.
 //
 // In that form, each stored part holds the records that end in it. A record is a list of pieces and then a 0. All numbers are
 // uvarints. A piece is either the number 2n followed by n literal bytes, or the number 2n+1 followed by the offset at which the
@@ -92,7 +92,7 @@ func (x *Txn) AddPart(o *boardpb.RestorePart) error {
 	last, carry := x.Part(), x.b.carry()
 	p := &boardpb.RestorePart{Restore: o.Restore, Part: o.Part, Data: o.Data, Total: last.GetTotal() + uint64(len(o.Data)), TMs: x.T()}
 	// An upload keeps the form that it began with. Only a compact upload has a carry.
-	beginsCompact := carry == nil && last == nil && x.AtLevel(Level4)
+	beginsCompact := carry == nil && last == nil && !storesUploadsAsSent(x)
 	if carry != nil || beginsCompact {
 		rest, err := compactPart(p, last, carry.GetData())
 		if err != nil {

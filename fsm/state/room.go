@@ -8,7 +8,7 @@ import (
 // up marks that nothing needs, then the oldest history of set-like keys (SPEC F-32), then the
 // numbers of keys that are long gone, at most CompactPerWrite of each and what a large need takes, then the oldest history
 // of files and of phases; lost history is said by one compaction event. The key that is about to be written keeps its numbers.
-// From feature level 3 on, the versions that items name stay.
+// The versions that items name stay.
 func (x *Txn) MakeRoom(key string, need uint64) bool {
 	if !x.FitsBudget(need) {
 		return false
@@ -151,7 +151,7 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 			x.dropLeaseState(key, r.by)
 		case k == nil || k.versions[0].Version > r.version:
 			return true // given up in this Txn already
-		case k.versions[0].Version < r.version && !x.AtLevel(Level3):
+		case k.versions[0].Version < r.version && dropsNamedVersions(x):
 			return true
 		case k.HasAppended():
 			return true // this Txn appended to it
@@ -194,7 +194,7 @@ func (x *Txn) CompactSome(rev uint64) (done bool) {
 func (x *Txn) compact(rev uint64, more func(replaced uint64) bool) {
 	x.dropOld(1<<31, more)
 	x.dropFileChanges(func(c *boardpb.FileChange) bool { return more(c.Rev) })
-	if x.AtLevel(Level2) {
+	if !keepsAllPhaseHistory(x) {
 		x.dropOldPhaseData(more)
 	}
 	x.compactEvents = rev

@@ -6,9 +6,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// From feature level 6 on, a cluster whose members all keep large values on disk has a disk budget. It bounds the stored contents
-// ("live bytes") of all boards, together with the upload of a restore. The memory budget then counts only a reference for each
-// large value.
+// A cluster whose members all keep large values on disk has a disk budget. It bounds the stored contents ("live bytes") of all
+// boards, together with the upload of a restore. The memory budget then counts only a reference for each large value.
 
 // SafeDiskBudget is the largest disk budget that the volume of a member, which may be nil, is sure to hold.
 func SafeDiskBudget(n *boardpb.Node) uint64 {
@@ -22,7 +21,7 @@ func SafeDiskBudget(n *boardpb.Node) uint64 {
 // the volumes of the removed members still decide.
 func DiskBudgetOf(c *boardpb.ClusterRecord) Budget {
 	b := Budget{Source: boardpb.BudgetFromNone}
-	if c.Level < Level6 {
+	if lacksDiskBudget(c) {
 		return b
 	}
 	hasTold := func(n *boardpb.Node) bool { return n.MemoryBytes > 0 || n.VolumeBytes > 0 }

@@ -7,9 +7,9 @@ import (
 )
 
 // A lease has two lists of keys, Needs and After. The memory budget's price for an earlier state of a lease assumes that the
-// state shares both lists with the next state. That is untrue after an edit of a list. From feature level 4 on, each state
-// therefore has ReplacedListBytes, the total size of all lists that were replaced before it. The difference between the totals of
-// two states is the size of the lists that were replaced between them.
+// state shares both lists with the next state. That is untrue after an edit of a list. Each state therefore has
+// ReplacedListBytes, the total size of all lists that were replaced before it. The difference between the totals of two states
+// is the size of the lists that were replaced between them.
 const (
 	stringHeaderBytes = 16
 	freeListBytes     = 128     // the price of an earlier state covers a list of this size
@@ -18,9 +18,10 @@ const (
 
 // countReplacedLists sets ReplacedListBytes in l, the state that follows old. old may be nil.
 func (x *Txn) countReplacedLists(old, l *boardpb.Lease) {
-	if old != nil && x.AtLevel(Level4) {
-		l.ReplacedListBytes = old.ReplacedListBytes + shareOrReplace(old.Needs, &l.Needs) + shareOrReplace(old.After, &l.After)
+	if old == nil || replacedListsAreFree(x) {
+		return
 	}
+	l.ReplacedListBytes = old.ReplacedListBytes + shareOrReplace(old.Needs, &l.Needs) + shareOrReplace(old.After, &l.After)
 }
 
 // shareOrReplace returns how many bytes the list old adds to the total when next takes its place. A short list adds none. If a

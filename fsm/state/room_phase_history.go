@@ -11,7 +11,7 @@ import (
 // conflicts, then the phases of ended executions. It returns the rev from which the history is still complete, or 0 if it has
 // dropped nothing.
 func (x *Txn) dropPhaseHistory(full func() bool) (highest uint64) {
-	if !x.AtLevel(Level2) || !full() {
+	if keepsAllPhaseHistory(x) || !full() {
 		return 0
 	}
 	highest = x.dropOldPhaseData(func(uint64) bool { return full() })

@@ -9,8 +9,8 @@ import boardpb "raftboard/fsm/pb"
 // beyond any ceiling. If they counted against the reserve, failed attempts would leave no room for results, and a cluster could
 // hold more than a cluster of the same size can restore.
 //
-// So from feature level 4 on, the records that a cluster never refuses are "exempt": they do not count against the reserve. They
-// are the last states of leases, done items that were retried, deletes, loops, remembered answers, and the newest events.
+// So the records that a cluster never refuses are "exempt": they do not count against the reserve. They are the last states of
+// leases, done items that were retried, deletes, loops, remembered answers, and the newest events.
 //
 // The exemption does not raise the largest possible state. A cluster at a lower level reaches the same size if it gets the
 // results first and those records afterwards.
@@ -86,10 +86,10 @@ func loadOf(used, exempt uint64, budget Budget) load {
 
 // memoryLoad is how far so much memory, of which a part is exempt from the reserve, goes into the memory budget.
 func (s *State) memoryLoad(memory, exempt uint64) load {
-	if !s.AtLevel(Level3) {
+	if lacksMemoryBudget(s) {
 		return withinBudget
 	}
-	if !s.AtLevel(Level4) {
+	if reserveExemptsNothing(s) {
 		exempt = 0
 	}
 	return loadOf(memory, exempt, BudgetOf(s.cluster))
@@ -147,7 +147,7 @@ func (s *State) restoreFits(b *board) error {
 	if replaced := s.boards[b.name]; replaced != nil {
 		total = total.minus(replaced.share)
 	}
-	if s.AtLevel(Level4) {
+	if !restoresIgnoreLoadedStates(s) {
 		total.memory += uint64(b.unindexed)
 	}
 	// The live bytes in the board's head include the states of leases, and it is not yet known which of those are exempt. So a

@@ -172,7 +172,7 @@ func (x *Txn) moveTimeout(w *boardpb.JobWait, freeTMs int64) {
 // noteFirstAssignee remembers an item's original assignee when an edit replaces it. A wait that begins later can then tell who
 // was asked.
 func (x *Txn) noteFirstAssignee(old, l *boardpb.Lease) {
-	if old.GetAssignee() != l.Assignee && l.Posted && x.AtLevel(Level6) {
+	if old.GetAssignee() != l.Assignee && l.Posted && !lacksJobWaits(x) {
 		l.FirstAssignee = cmp.Or(l.FirstAssignee, old.GetAssignee())
 	}
 }

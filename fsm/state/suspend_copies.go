@@ -79,7 +79,7 @@ func (f *forking) pinned(key string, version uint64) {
 // WakeInterrupted runs on a new fork. If the fork has interrupted an item's wait, or has not copied it, the item goes back into
 // the queue.
 func (x *Txn) WakeInterrupted() {
-	if !x.AtLevel(Level6) {
+	if lacksJobWaits(x) {
 		return
 	}
 	x.ItemKeys("", func(key string, status boardpb.ItemStatus) bool {

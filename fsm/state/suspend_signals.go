@@ -15,7 +15,10 @@ import (
 
 // expects tells whether a wait that names a key is to await it although it is no item.
 func (x *Txn) expects(w *boardpb.JobWait, key string) bool {
-	return w.UntilTMs > 0 && x.AtLevel(Level7) && !x.Lease(key).GetPosted()
+	if signalsCountAsMissing(x) {
+		return false
+	}
+	return w.UntilTMs > 0 && !x.Lease(key).GetPosted()
 }
 
 // noteExpected records an expected key as pending in w, which must be a copy. It tells whether the record had room.

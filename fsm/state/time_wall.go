@@ -10,7 +10,7 @@ const WallSlackMs = 2000
 func (s *State) nextWall(stamp int64) int64 {
 	clockWasSetBack := stamp > 0 && stamp < s.cluster.WallMs-WallSlackMs
 	// planted.Bug is true only in tests that switch on a deliberate bug.
-	if clockWasSetBack && s.AtLevel(Level3) && !planted.Bug("M46") {
+	if clockWasSetBack && !wallTimeOnlyRises(s) && !planted.Bug("M46") {
 		return stamp
 	}
 	return max(stamp, s.cluster.WallMs)

@@ -99,12 +99,12 @@ func (x *Txn) Invalidations(from string, each func(*boardpb.Invalidation) bool) 
 }
 
 // EndedBefore tells whether the last attempt at an item had ended before a rev. The item's own rev cannot tell, because an edit
-// may have raised it since. From feature level 5 on, the item records when it ended. Failing that, it must have had the same
-// generation and status just before rev as it has now.
+// may have raised it since. So the item records when it ended. Failing that, it must have had the same generation and status
+// just before rev as it has now.
 func (x *Txn) EndedBefore(key string, rev uint64) bool {
 	now := x.LeaseBefore(key) // without the changes of this Txn
 	then := (&past{rev: rev - 1}).lease(x.b.storedLease(key)).lease()
-	if x.AtLevel(Level5) && lineage.StatusRev(now) < rev {
+	if !forgetsStatusRev(x) && lineage.StatusRev(now) < rev {
 		return true
 	}
 	return then != nil && then.Generation == now.GetGeneration() && then.Status() == now.Status()

@@ -106,7 +106,7 @@ func (x *Txn) commitStall(at uint64, w *stallWatch) {
 	}
 	t := w.trigger.newest()
 	next := triggerinfo.NextStall(t, &w.items, news, x.T(), x.Wall())
-	if x.AtLevel(Level6) && !news.Completed {
+	if !stallsForgetNotices(x) && !news.Completed {
 		next = triggerinfo.WithNotices(t.Stall, next, w.dueOrAsked() > w.dueBefore, x.T())
 	}
 	if x.head.closedRev > 0 {

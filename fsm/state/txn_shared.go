@@ -95,7 +95,7 @@ func (x *Txn) mayUnblock(key string, ending int) bool {
 func (x *Txn) commitHasNoSideEffects() bool {
 	b := x.b
 	switch {
-	case !x.AtLevel(Level5): // steps never share a Txn below this feature level
+	case stepsCommitSingly(x):
 	case x.AnyDue(), x.Unsettled(): // a deadline has passed, or a follow-up has work left
 	case !b.retentionPutOff && b.schema.Retains(): // retention runs after each commit
 	case !b.rules.empty() && x.T() < x.s.cluster.GraceUntilMs: // during the grace after an election, a grant can make the deadline of a rate due
@@ -200,7 +200,7 @@ func (x *Txn) needsPromptRetention(steps []*boardpb.WorkStep) bool {
 // room still removes them after each step.
 func (s *State) PutOffRetention(name string, steps []*boardpb.WorkStep, run func()) {
 	b := s.boards[name]
-	mayPutOff := b.schema.Retains() && s.AtLevel(Level5) && b.firingBytes == 0 // the items that triggers owe may need the room
+	mayPutOff := b.schema.Retains() && !retentionFollowsEachStep(s) && b.firingBytes == 0 // the items that triggers owe may need the room
 	if mayPutOff && !s.RetentionDue(name) {
 		need := 0
 		for _, step := range steps {

@@ -126,7 +126,7 @@ func (x *Txn) commitUsage(at uint64) {
 
 // forgetUsage drops what was counted of namespaces that a new table no longer has.
 func (x *Txn) forgetUsage(schema *Schema) {
-	kept := map[string]bool{backlogsRecord: x.AtLevel(Level2)}
+	kept := map[string]bool{backlogsRecord: !newNamespacesDropBacklogs(x)}
 	for _, s := range schema.spaces {
 		kept[s.Pattern.String()] = true
 	}

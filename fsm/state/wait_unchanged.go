@@ -8,8 +8,8 @@ import (
 )
 
 // A client may wait for changes since an old rev. The feed of events may no longer reach back to that rev, or may have too many
-// events since then for one command to read. From feature level 3 on, the board then looks at the watched records themselves,
-// to see whether the client has missed anything.
+// events since then for one command to read. The board then looks at the watched records themselves, to see whether
+// the client has missed anything.
 
 // sinceCheck looks for records that changed after a rev. It gives up when it has looked at too many.
 type sinceCheck struct {

@@ -120,7 +120,7 @@ func (x *Txn) Changes(o *boardpb.FileWait, loop string, after, to uint64) (refs 
 		return len(inDoubt) > 0 && (after < x.head.trimmedChange || (log.next-from)*uint64(len(inDoubt)) > most)
 	}
 	if beyond(MaxChangesSeen) {
-		if !x.AtLevel(Level3) {
+		if waitsSearchOnlyTheFeed(x) {
 			return nil, false
 		}
 		inDoubt = slices.DeleteFunc(slices.Clone(watched), func(w Watched) bool { return x.unchangedSince(w, loop, after) })

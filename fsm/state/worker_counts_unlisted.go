@@ -27,8 +27,8 @@ func (x *Txn) UnlistedAttempt(key string, generation uint64) *boardpb.AttemptLog
 // the item's counts are being deleted, so it records the listed attempts too.
 func (x *Txn) keepUnlisted(old, l *boardpb.Lease, all bool) {
 	budgeted := x.underBudget(old.Key)
-	// From feature level 6 on, a late report also adds to the sums of an item that is still on the board.
-	summed := !all && l.GetPosted() && x.AtLevel(Level6)
+	// A late report also adds to the sums of an item that is still on the board.
+	summed := !all && l.GetPosted() && !sumsMissUnlistedAttempts(x)
 	if !budgeted && !summed {
 		return
 	}
