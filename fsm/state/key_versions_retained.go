@@ -112,21 +112,34 @@ func changedNames(key string, k *Key, old, l *boardpb.Lease, each func(key strin
 	}
 }
 
-// IsNamed tells whether the board has to keep a version, because an item names it or a waiting job has pinned it.
+// IsNamed tells whether the board has to keep the version e (see mustKeep).
 func (x *Txn) IsNamed(e *boardpb.Entry) bool {
-	k := x.Key(e.Key)
-	return !dropsNamedVersions(x) && isNamed(k, e.Key, e.Version, e.ForClaim.GetKey, x.Lease) || x.isPinned(k, e.Key, e.Version)
+	return x.mustKeep(x.Key(e.Key), e.Key, e.Version, e.ForClaim.GetKey)
 }
 
-// dropOldest takes the oldest version out of a key's history, and spares it if it is named or pinned.
+// mustKeep tells whether somebody may still read a version of a key, so that it has to outlast the key's history. There are two
+// such readers: an item that names the version as its input, result or partial work, and a job whose wait has "pinned" it as the
+// input or the result of an item that the job waited for.
+//
+// k is the key's history. writtenFor gives the key of the item whose job wrote the version, or "". It is a function because a
+// stored version has to be decoded for that, which is often needless.
+func (x *Txn) mustKeep(k *Key, key string, version uint64, writtenFor func() string) bool {
+	if dropsNamedVersions(x) {
+		return x.isPinned(k, key, version)
+	}
+	return isNamed(k, key, version, writtenFor, x.Lease) || x.isPinned(k, key, version)
+}
+
+// dropOldest takes the oldest version out of k, the history of a key. If the board must keep that version, it moves to
+// sparedTable. Otherwise it is gone, and stops counting against the board's size cap.
 func (x *Txn) dropOldest(key string, k *Key) {
 	oldest := k.versions[0]
 	if !dropsNamedVersions(x) {
-		x.recordPostedVersion(key, k)
+		x.recordPostedVersion(key, k) // the shorter history may no longer show which version is the item's input
 	}
-	named := !dropsNamedVersions(x) && isNamed(k, key, oldest.Version, oldest.writtenFor, x.Lease)
-	if named || x.isPinned(k, key, oldest.Version) {
-		sparedTable.put(x, sparedKey(key, oldest.Version), oldest, false)
+	if x.mustKeep(k, key, oldest.Version, oldest.writtenFor) {
+		const drop = false
+		sparedTable.put(x, sparedKey(key, oldest.Version), oldest, drop)
 	} else {
 		x.head.removeVersion(oldest)
 	}
