@@ -300,8 +300,8 @@ func (x *Txn) affords(atLeast int, visit func(each func(*boardpb.Lease) bool)) b
 // leaseEdits collects changes to the counts of items, so that each item is read and staged once.
 type leaseEdits struct {
 	x     *Txn
-	byKey map[string]*boardpb.Lease
-	order []*boardpb.Lease
+	byKey map[string]*boardpb.Lease // the copy for each key that was asked for; nil for a key without a record
+	order []*boardpb.Lease          // the values of byKey that are not nil, in the order in which put stages them
 }
 
 // takesAnotherItem tells whether a commit that has changed so many items may change one more.

@@ -15,15 +15,16 @@ import (
 
 // lineageIndex is what a board derives for the rules of lineage.
 // A firing is a stored event for which triggers still have to post items. They "owe" those items.
+// Only commits and loads change the index, so it lacks what the open Txn has staged.
 type lineageIndex struct {
-	triggered links          // from an item to those that triggers have posted for its results
+	triggered links          // from a Lineage.CauseItem to the items that have it
 	firings   links          // from an item, and from the ref of a cause, to its firings (see trigger_firing.go)
-	owed      totals         // how many items triggers owe, by the prefix of their keys
-	feeders   links          // from a feeder (see lineage_feeders.go) to the followers that wait for it
+	owed      totals         // how many items triggers owe, by the prefix of their keys: one for each trigger of each firing
+	feeders   links          // from a Lineage.Feeder (see lineage_feeders.go) to the pending followers that have it
 	feeding   *stringSet     // the jobs that are to replace forgotten children (see lineage_feeder_jobs.go); nil if there is none
-	outdated  links          // has the outdated items as heads, without keys
-	unmatched followerCounts // pending followers that wait for a pattern's first item, by pattern
-	held      followerCounts // followers that run, by pattern
+	outdated  links          // its heads are the outdated items, with the key "", and other withdrawn ones, with notToBeRedone
+	unmatched followerCounts // by pattern: the pending followers that have its bit in Lease.Unmatched
+	held      followerCounts // by pattern: the followers that run
 	parked    followerCounts // followers that are parked, by each key or pattern in their After
 	runs      runIndex
 	spared    sparedItems

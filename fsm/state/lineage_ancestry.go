@@ -34,10 +34,10 @@ const (
 )
 
 type ancestryIndex struct {
-	naming    links     // from a ref to the records that name it
-	byPattern links     // the same for patterns
+	naming    links     // from each element of a record's Refs to its Ref
+	byPattern links     // the same for its Patterns, except those that are plain keys
 	unused    stringSet // records of versions that are gone, and on which nothing rests
-	memory    int
+	memory    int       // the price of all records, in bytes of the memory budget
 
 	shortcuts *shortcuts // nil from a change of the invalidations until the next View
 }

@@ -27,16 +27,16 @@ const aboveAllKeys = "\x7f"
 // that was found last, and pass 1 covers all keys.
 type feederSearch struct {
 	x          *Txn
-	follower   *boardpb.Lease
-	patterns   []Pattern
-	passedOver uint64 // feeders that cannot run, because they are parked, paused or stuck
+	follower   *boardpb.Lease // it is pending, and has an After
+	patterns   []Pattern      // they match the items whose completion leads, through triggers, to a pattern of that After
+	passedOver uint64         // feeders of this pass that are parked, paused or stuck; FollowUp.PassedOver keeps it between commits
 
 	inVain    map[obstacle]bool // caches the answers of waitsInVain
 	scanned   int               // the keys that scan has looked at
-	stuckWork int               // the work that has gone into finding out whether feeders are stuck
+	stuckWork int               // the work budget spent on finding stuck feeders; beyond maxStuckWork, no more are found
 
 	waiters     map[string]bool // the items that wait for the follower; nil until mayWaitForFollower needs them
-	waitersSeen int
+	waitersSeen int             // the visits that have filled waiters, with repeats; from maxWaiters on, waiters may lack some
 }
 
 // obstacle is an item or a pattern that a feeder waits for.

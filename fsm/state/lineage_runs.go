@@ -29,10 +29,10 @@ const (
 )
 
 type runIndex struct {
-	patterns  patternMap[Pattern]
-	followers followerCounts // for each pattern, how many items have it in their After
-	unused    stringSet      // the records without a follower, by rev and pattern
-	memory    int
+	patterns  patternMap[Pattern] // one for each record of runsTable
+	followers followerCounts      // for each pattern, how many items of any status have it in their After
+	unused    stringSet           // the records whose pattern is not in followers, by their Rev and then their pattern
+	memory    int                 // runMemory bytes for each run of each record
 }
 
 func (e *encoder) patternRuns(board string, v *boardpb.PatternRuns) Sum {

@@ -21,8 +21,8 @@ import (
 const sparedPercent, sparedPercentWhileHeld = 75, 79
 
 type sparedItems struct {
-	byEntry  links     // leads from an entry to the items that are spared for it, the one that was done earliest first
-	unwanted stringSet // the entries where no follower waits for the oldest spared item
+	byEntry  links     // from a Lineage.SparedFor to the StatusRev and key of each item that has it, so the oldest comes first
+	unwanted stringSet // the heads of byEntry whose oldest item no follower waits for; only followSparing changes it
 }
 
 func (b *board) followSparedItem(l *boardpb.Lease, sign int) {

@@ -35,8 +35,8 @@ const (
 // ruling is a verdict, with the key or pattern that has led to it.
 type ruling struct {
 	verdict verdict
-	by      string
-	isGone  bool // with lacksInput: the input was removed, and not invalidated
+	by      string // it is "" exactly with mayStart, and becomes the item's Lineage.HeldUpBy
+	isGone  bool   // with lacksInput: the input was removed, and not invalidated
 }
 
 // checkStart passes an item that is about to be staged through the gate. It runs when Unmet and Awaiting are up to date.

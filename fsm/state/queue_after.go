@@ -17,24 +17,35 @@ import (
 // afterGroup counts the items that one entry of after covers.
 type afterGroup struct {
 	pattern   Pattern
-	followers int // pending items that have this entry
-	counts    afterCounts
-	staged    afterCounts // what the open Txn adds to counts
+	followers int         // committed pending items that have this entry; a Txn that leaves it at 0 drops the group
+	counts    afterCounts // of the committed items
+	staged    afterCounts // what the open Txn adds to counts, so it may be negative; zero unless touched is set
 	touched   bool        // the open Txn has used this group, and lists it in Txn.groups
 
 	// A follow-up counts the items if they are too many for one commit. No decision may use the counts meanwhile, because they
 	// differ from node to node.
-	uncounted    bool // such a follow-up exists; valid only while touched is set
-	partial      bool // this node has counted only the keys before countedBelow
-	countedBelow string
+	uncounted    bool   // such a follow-up exists; valid only while touched is set
+	partial      bool   // this node has counted only the keys before countedBelow
+	countedBelow string // valid only while partial is set; "" says that nothing is counted yet
 }
 
-type afterCounts struct{ items, pending, parked, outdated, invalidated, doubtful, forgotten, moot int }
+// afterCounts counts the items that an entry covers, or a change of them.
+type afterCounts struct {
+	items int // all of them, whatever their status
+
+	// An item is in at most one of these four. One that is in none is cancelled, or is done with a good or a moot result.
+	pending, parked, outdated, invalidated int
+
+	// These overlap the four above.
+	doubtful  int // done items whose result has a warning
+	forgotten int // those of moot that are children which their job has forgotten
+	moot      int // items of any status that were posted from something which has been withdrawn
+}
 
 // afterIndex holds a group for each entry that has followers, and during a Txn for those that it looks at.
 type afterIndex struct {
 	groups   patternMap[*afterGroup]
-	followed int // groups with followers
+	followed int // how many of those have followers above 0
 }
 
 // Covers tells whether an entry of After stands for the item l. It does not if l has the same entry in its own After, because

@@ -21,8 +21,8 @@ type CycleSearch struct {
 	// Work counts the items that the search has looked at.
 	Work int
 
-	waitsFor map[string]string // by the key of an item that was reached: the item that it waits for
-	entered  map[string]bool   // the entries of after whose followers were reached
+	waitsFor map[string]string // from each item that was reached to one that it waits for, a step nearer to the search's start
+	entered  map[string]bool   // the entries of after whose followers were reached; it is reset together with waitsFor
 }
 
 // Cycle returns the keys of a cycle through l, each of which waits for the next, or nil. l need not be staged.

@@ -23,7 +23,10 @@ const (
 )
 
 // daySize is how many series a board has, and their price in the memory budget.
-type daySize struct{ series, memory int32 }
+type daySize struct {
+	series int32 // without the shared one; at most dayhistory.MaxSeries
+	memory int32 // in bytes, for both records of each series, the shared one included
+}
 
 func (size *daySize) add(u *boardpb.Usage, sign int32) {
 	if u.GetDay() != nil {
@@ -85,12 +88,13 @@ func (x *Txn) daySeries(key string) *boardpb.DaySeries {
 }
 
 // openSeries caches the series that was used last, for the commits of one log entry. It is valid until the digest is taken.
+// A commit uses it only for the same board, name, log entry and wall time.
 type openSeries struct {
 	b      *board
-	name   string
-	at     uint64
+	name   string // of the series, which may be sharedSeries
+	at     uint64 // State.applied when it was cached
 	wallMs int64
-	series *boardpb.DaySeries
+	series *boardpb.DaySeries // the stored record itself, and not a copy
 }
 
 // findSeries is daySeries without the cache. It makes the series called name if there is room, and otherwise uses the shared

@@ -13,7 +13,7 @@ import (
 // have it in their After.
 type links struct {
 	pairs     stringSet  // head NUL key
-	published *stringSet // the copy that Views hold; nil after a change
+	published *stringSet // the copy that Views hold, which never changes; nil from a change until the next publish
 }
 
 func (s *links) add(head, key string) {
@@ -83,8 +83,8 @@ func eachPair(pairs *stringSet, prefix string, each func(head, key string) bool)
 // newLinks are the links that a Txn has made, which the board's index does not have yet. Most Txns never read them, so they are
 // indexed only at the first read.
 type newLinks struct {
-	unindexed []itemLinks
-	byHead    map[string][]string
+	unindexed []itemLinks         // what rewire has added since the last read; an item may come several times
+	byHead    map[string][]string // no key twice under one head; a link stays even if the Txn cuts it again
 	// known has the links that are in byHead. For each item that the Txn has linked, it also has a marker: a link with an empty head.
 	known map[link]bool
 }

@@ -18,9 +18,9 @@ const manyNeeds = 32
 
 // needsHash is the hash of a lease up to the end of its needs. It never changes.
 type needsHash struct {
-	head  []byte // what was hashed in front of the needs
-	needs []string
-	state hash.Cloner
+	head  []byte      // what was hashed in front of the needs
+	needs []string    // the lease's own list, and not a copy; it has at least manyNeeds keys
+	state hash.Cloner // after head and needs; only clones of it are written to
 }
 
 // covers tells whether h is the hash of this head and these needs. It compares the lists by identity, because the states

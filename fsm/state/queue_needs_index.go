@@ -18,9 +18,9 @@ const wideNeeds = 64
 
 // wideIndex has the links of the wide items.
 type wideIndex struct {
-	links
-	ended      map[string]bool // those that are done or cancelled
-	unfinished int             // how many others there are
+	links                      // from each need to the committed wide items that have it, whatever their status
+	ended      map[string]bool // the keys of those that are done or cancelled; no value is false
+	unfinished int             // how many others there are; at 0, a walk over unfinished dependents skips this index
 }
 
 // pairIndex is a sorted set of texts of the form HEAD NUL KEY. A walk must stop at the first pair of a later head.

@@ -22,16 +22,16 @@ const (
 
 type patternQueue struct {
 	pattern Pattern
-	ready   readyQueue
-	counts  boardpb.NamespaceCounts
-	used    uint64 // the cache's clock at the last claim
+	ready   readyQueue              // the ready items that match, except those that the open commit has granted (board.taken)
+	counts  boardpb.NamespaceCounts // of the stored leases that match, whatever their status
+	used    uint64                  // the cache's clock at the last claim, or at the last sweep while a claim waited
 }
 
 type patternQueues struct {
-	all       []*patternQueue
-	byPattern patternMap[*patternQueue]
-	clock     uint64 // counts changes and claims
-	swept     uint64 // the clock at the last sweep
+	all       []*patternQueue           // at most 2*maxPatternQueues, and half as many after a sweep
+	byPattern patternMap[*patternQueue] // the same queues as all
+	clock     uint64                    // it rises with each change and claim, and is never below swept or a queue's used
+	swept     uint64                    // the clock at the last sweep
 }
 
 // FirstMatching is the key of the most urgent item of a pattern that anybody may claim, or "". It looks only at queue positions

@@ -11,7 +11,7 @@ import (
 // may take either any item of a section or none, so it never looks at an item that it cannot have.
 type readyQueue struct {
 	plain   section    // without an assignee or a rule
-	steered sectionMap // all other sections, by name
+	steered sectionMap // all other sections, by the text of their name; a section goes with its last item
 }
 
 // queueOf makes a namespace's queue when it is first needed, because most namespaces never have an item.
@@ -26,23 +26,23 @@ func (b *board) queueOf(space *Space) *readyQueue {
 // text is "" for the plain section.
 type sectionName struct {
 	text  string
-	rules []*ruleIndex
+	rules []*ruleIndex // those of text, in the same order; the list is shared, so nobody changes it
 }
 
 // section holds keys by priority and position.
 // A fair rule makes groups of items take turns. Under such a rule, the section also keeps a list of each group's items, called a
 // lane.
 type section struct {
-	rules      []*ruleIndex
-	byPriority []lineList // nil until the first item: most namespaces never have one
-	size       int
-	fair       *ruleIndex // the fair rule whose groups take turns here, or nil; see queue_turns_order.go
-	turns      turnList   // those groups, the next one first
+	rules      []*ruleIndex // all that match its items, sorted by pattern
+	byPriority []lineList   // LastPriority+1 lists, or nil until the first item: most namespaces never have one
+	size       int          // the lengths of those lists together
+	fair       *ruleIndex   // the innermost fair one of rules, or nil while there are no lanes; see queue_turns_order.go
+	turns      turnList     // one for each group with a lane here, the next one first; empty while fair is nil
 }
 
 // inLine is an item among those of its priority.
 type inLine struct {
-	pos uint64
+	pos uint64 // its Lease.QueuePos, which is above 0; a list finds and orders its items by this alone
 	key string
 }
 
@@ -50,8 +50,8 @@ func (a inLine) Before(b inLine) bool { return a.pos < b.pos }
 
 // queued is an item in a queue. The position 0 means that there is none.
 type queued struct {
-	priority uint32
-	pos      uint64
+	priority uint32 // at most LastPriority; the lowest is granted first
+	pos      uint64 // its Lease.QueuePos, which decides within a priority
 	key      string
 }
 

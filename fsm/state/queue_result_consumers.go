@@ -36,10 +36,10 @@ func (b *board) followDoneAfter(key string, old, l *boardpb.Lease) {
 // Waiters iterates over the items that needed one item, came after one entry, or were triggered by one item, before this Txn.
 type Waiters struct {
 	Head    string // the key of that item, or the entry of after
-	IsAfter bool
+	IsAfter bool   // it equals Link == lineage.After; only then can Head be a pattern
 	Link    lineage.Link
 	index   pairIndex
-	behind  string // the key that Next returned last
+	behind  string // the key that Next returned last, or "" at the start; it only rises
 }
 
 // Next returns the key of the next item, or "" at the end.

@@ -59,16 +59,19 @@ func (x *Txn) NextSetRev(old uint64) uint64 { return max(x.Rev(), old+1) }
 type ruleIndex struct {
 	pattern Pattern
 	alone   sectionName // the section of the ready queue for this rule's unassigned items that no other rule matches
-	counts  ruleCounts
-	staged  ruleCounts // what the open Txn adds to counts
-	touched bool       // the open Txn has listed this rule in Txn.rules
+	counts  ruleCounts  // of the committed leases that match, without locks on paths
+	staged  ruleCounts  // what the open Txn adds to counts, so it may be negative; zero between Txns
+	touched bool        // the open Txn has listed this rule in Txn.rules
 
 	groups  map[string]*turnGroup // the groups of keys that take turns, by name; nil unless the rule is fair
-	groupAt int                   // the offset in a key at which the name of its group begins
-	recent  *turnGroup            // the group that was asked for last: a claim asks several times
+	groupAt int                   // the offset in a key at which the name of its group begins; valid only with groups
+	recent  *turnGroup            // nil, or the one of groups that was asked for last: a claim asks several times
 }
 
-type ruleCounts struct{ running, pending int }
+type ruleCounts struct {
+	running int // held leases, also those of keys that are no items
+	pending int // items that have not ended, also the held ones
+}
 
 func (c *ruleCounts) add(l *boardpb.Lease, sign int) {
 	if isHeld(l) {

@@ -132,11 +132,11 @@ func (x *Txn) addLateReport(s *boardpb.Spending, p *boardpb.Previous, before, af
 type endedAttempt struct {
 	held      *boardpb.Lease // the lease before the end
 	completed bool
-	ending    string           // the worker's session and the board time; the items of one batch have the same ending
-	names     []string         // the names of the item's counts, from all its attempts
-	totals    []*boardpb.Count // this attempt's total for each of names
-	reported  bool             // the item has counts of this attempt
-	log       *boardpb.AttemptLog
+	ending    string              // the worker's session and the board time; the items of one batch have the same ending
+	names     []string            // the names of the item's counts, from all its attempts
+	totals    []*boardpb.Count    // this attempt's total for each of names, in their order; 0 where it has reported none
+	reported  bool                // the item has counts of this attempt
+	log       *boardpb.AttemptLog // nil if the attempt has none
 }
 
 // endSpending runs when a lease changes from old to l. If that ends an attempt, it moves what the attempt has reported from the

@@ -237,9 +237,9 @@ func undoCharge(s *boardpb.Spending, c *boardpb.BudgetCharge, rev uint64) {
 
 // lostIndex leads to the ids of the records of lost attempts.
 type lostIndex struct {
-	memory  int
-	byAge   stringMap
-	byBatch stringMap // its keys begin with the id of the log of the batch's first item
+	memory  int       // the price of those records, in bytes
+	byAge   stringMap // all of them, by LostAttempt.Rev; a commit leaves at most maxUnlisted
+	byBatch stringMap // those with a SharesKey; its keys begin with the id of the log of the batch's first item
 }
 
 // follow adds a record to the index, or with sign -1 takes it out.

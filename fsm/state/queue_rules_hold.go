@@ -12,19 +12,19 @@ import (
 
 // RuleState is a rule with the number of leases that are held under it.
 type RuleState struct {
-	*boardpb.QueueRule
-	Matcher Pattern
-	Running int
+	*boardpb.QueueRule         // nil if the open Txn has removed the rule
+	Matcher            Pattern // the rule's Pattern, parsed
+	Running            int     // it may exceed MaxRunning, because a new or lower limit ends no lease
 
 	skipsLearning bool // see budgetsSkipLearning and HoldOnAll
 }
 
 // Hold says that a rule allows no grant now. Its zero value allows one.
 type Hold struct {
-	Why    string // boardpb.FieldPaused, FieldRunningLimit, FieldRateLimit, or a field of budgets
-	Rule   *boardpb.QueueRule
-	Until  int64             // the board time at which a window allows more grants
-	Budget *boardpb.Spending // the budget that is spent, or reserved for running jobs
+	Why    string             // boardpb.FieldPaused, FieldRunningLimit, FieldRateLimit, or a field of budgets
+	Rule   *boardpb.QueueRule // nil if Why is "" or FieldOtherBudget, which comes from no single rule
+	Until  int64              // the board time at which a used-up rate or a spent budget allows more; 0 if there is none
+	Budget *boardpb.Spending  // set exactly with FieldBudget and FieldBudgetReserved; it is one of Rule.Budgets
 }
 
 // Hold is the one place that decides whether a rule allows a number of grants now. leases is how many of those grants add a

@@ -32,18 +32,19 @@ func (f *forking) turns() {
 type turnGroup struct {
 	id string // the id of its stored record: the rule's pattern, a space and the group's name
 	standing
-	committed standing // its standing before the running Txn changed it
-	touched   bool     // it is in Txn.turns
-	rule      *ruleIndex
-	lanes     []lane                      // its ready items, by section of the queue
+	committed standing                    // its standing before the running Txn changed it; valid only while touched is set
+	touched   bool                        // it is in Txn.turns
+	rule      *ruleIndex                  // the fair rule, whose map groups holds this one
+	lanes     []lane                      // one for each section that has built its lanes and has a ready item of the group
 	room      [1]lane                     // the array behind lanes while that has one element, so that a claim follows one pointer less
 	record    *summed[*boardpb.GroupTurn] // its stored record if known, so that a grant need not look it up
 }
 
 // standing is what decides when it is a group's turn.
+// Once a group has lanes, only turnGroup.move may change it, because their sections order the groups by it.
 type standing struct {
-	running, ready int32
-	since          uint64 // when the group began to wait, as a queue position; these only rise
+	running, ready int32  // its held leases, and its ready items; a Txn that leaves both at 0 drops the group
+	since          uint64 // the queue position at which it began to wait; a commit stores it in GroupTurn if ready > 0
 }
 
 func (s *standing) count(l *boardpb.Lease, sign int32) {

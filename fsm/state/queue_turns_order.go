@@ -13,13 +13,13 @@ import "slices"
 // Fair rules may be nested. Only the innermost one needs lanes, because each rule further out has all items of the section in one
 // group.
 type lane struct {
-	section *section
-	items   queuedList
+	section *section   // section.turns has an entry for the lane's group
+	items   queuedList // never empty, because a lane goes with its last item
 }
 
 // turn is the place of a group among the others. It repeats the group's numbers, so that a search follows no pointer.
 type turn struct {
-	running int32
+	running int32 // this and since always equal those in group.standing
 	since   uint64
 	group   *turnGroup
 }
@@ -128,7 +128,7 @@ func (s *section) firstInTurn(after uint64, skip func(key string) bool) (item qu
 
 // offer is an item that a section puts forward for a claim, with its rules from the outermost one in.
 type offer struct {
-	queued
+	queued // its pos is 0 if the section has nothing for this claim
 	rules  []*ruleIndex
 	inTurn bool // its section has already taken it from the group whose turn it is
 }

@@ -252,10 +252,12 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 // is spent, because no claim on the board is served until all follow-ups are done.
 type allowance struct {
 	x        *Txn
-	free     int  // how many more records it allows regardless of the work budget
-	isUsedUp bool // it has refused a record, so the walk must go on in a later commit
+	free     int  // how many more records it allows regardless of the work budget; it goes below 0
+	isUsedUp bool // the walk must go on in a later commit; once set, it stays
 
-	owedBytes uint64 // room that is set aside for the records of the walk, and counts among the board's live bytes
+	// Room that is set aside for the records of the walk, and counts among the board's live bytes. Only tellWaitsFrom sets any aside. What
+	// is left at the end of a commit is released, or goes on in FollowUp.OwedBytes.
+	owedBytes uint64
 }
 
 const recordsAtOnce = 4

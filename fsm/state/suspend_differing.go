@@ -16,10 +16,10 @@ import (
 
 // Rerun says how far a run has come through the waits of its job's earlier runs.
 type Rerun struct {
-	job       *boardpb.Lease
+	job       *boardpb.Lease     // it is held, and its Generation names the run
 	passedRev uint64             // at which the newest wait began whose answer the run has got, or 0
-	ahead     []*boardpb.JobWait // the waits that began later
-	next      *boardpb.JobWait   // the oldest wait whose answer the run has not got, or nil
+	ahead     []*boardpb.JobWait // the waits whose Rev is above passedRev; the run has got none of their answers
+	next      *boardpb.JobWait   // the oldest wait whose answer the run has not got, or nil; it need not be in ahead
 }
 
 // RerunOf looks at the run that holds an item.

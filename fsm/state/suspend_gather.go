@@ -26,13 +26,15 @@ const maxCircleKeys = 16
 // gatherer is the part of the gathering that one commit does. It changes its wait and its follow-up in place.
 type gatherer struct {
 	x    *Txn
-	wait *boardpb.JobWait
+	wait *boardpb.JobWait  // the gatherer's own copy; it is in the state waitGathering until the end of gather
 	at   *boardpb.FollowUp // how far the gathering has got; at.Needs has the named keys that are left
 	room *allowance        // how many more keys this commit may handle
 
-	lacksRoom bool // the record of an item did not fit
+	lacksRoom bool // the record of an item did not fit, so the gathering stops and the wait is interrupted
 
-	waitsFor map[string]string // for each item that waits for the job, directly or not: the next item on the way to the job
+	// For each item that waits for the job, directly or not, this has the next item on the way to the job. It is nil until the gathering
+	// meets an item that waits itself.
+	waitsFor map[string]string
 }
 
 func (x *Txn) advanceGathering(f *boardpb.FollowUp) {

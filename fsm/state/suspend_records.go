@@ -69,10 +69,11 @@ func pinnedRefs(a *boardpb.Awaited) []string {
 }
 
 // suspendIndex is what a board derives from those records.
+// It follows the committed records only.
 type suspendIndex struct {
 	waits    links                  // from an item or an open pattern to the ids of its waits; the record of a child counts as a wait
-	patterns patternMap[*openWaits] // the open patterns
-	pins     links                  // from a version to the ids of the Awaited that keep it
+	patterns patternMap[*openWaits] // exactly the open patterns that are heads in waits
+	pins     links                  // from a version to the ids of the Awaited that keep it; a retired record keeps none
 	asked    links                  // like waits, but only for the unfinished items that have an assignee
 }
 

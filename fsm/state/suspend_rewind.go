@@ -20,8 +20,11 @@ import (
 const maxForgottenNames = 8
 
 // cut is the place from which a rewind forgets. Records of feature level 6 have no place, so a cut among those goes by rev, and
-// also takes all that have a place.
-type cut struct{ pos, rev uint64 }
+// also takes all that have a place. The zero value is no cut.
+type cut struct {
+	pos uint64 // it takes the records with this place in the order of posting, or a later one
+	rev uint64 // if not 0, it also takes those without a place from this rev on; pos is then 0 or 1
+}
 
 func cutAt(pos, rev uint64) cut {
 	if pos == 0 {

@@ -18,7 +18,7 @@ import (
 // openWaits are the waits that take in the new items of one pattern.
 type openWaits struct {
 	pattern   string
-	count     int
+	count     int // the active waits that have it open; above 0, because the entry goes with the last
 	nameBytes int // of their keys and names together
 }
 

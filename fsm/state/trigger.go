@@ -20,11 +20,11 @@ const lastTriggerEvent = onSchedule
 
 // triggerIndex is what a board derives from its triggers.
 type triggerIndex struct {
-	count      int
+	count      int                                         // all triggers, with the schedules
 	schedules  int                                         // how many of them are schedules
-	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern
-	catchingUp string                                      // the first trigger that is still handling records older than itself
-	stalls     []*stallWatch
+	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern; no schedule is in it
+	catchingUp string                                      // the lowest name of a trigger that has CatchingUp set, or ""
+	stalls     []*stallWatch                               // one for each trigger on stalls, by name
 
 	// awaited lists the triggers that an item with --after may wait for. The index is rebuilt only when a trigger is added, is
 	// removed, or begins or ends catching up. So these records may be stale in fields such as their counts and depths.

@@ -11,9 +11,9 @@ import (
 // Origin says which chain of triggers led to an item. Its depth is the length of that chain, and 0 if no trigger did.
 type Origin struct {
 	Item  string
-	Cause string // the ref of the event's record, if a trigger posted the item itself
+	Cause string // the ref of the event's record if a trigger posted the item itself, and else ""
 	Depth uint32
-	Chain string
+	Chain string // the names of those triggers, the newest last; it drops the oldest beyond limits.MaxChainBytes
 }
 
 func hasSoundOrigin(e *boardpb.Entry) bool {

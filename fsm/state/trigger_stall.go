@@ -19,10 +19,10 @@ const onStalled = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
 // stallWatch is what a board derives for a trigger on stalls.
 type stallWatch struct {
 	trigger   *Record[*boardpb.Trigger]
-	on        Pattern
-	items     triggerinfo.StallItems
-	dueBefore int            // the value of dueOrAsked before the current commit
-	asked     map[string]int // by the id of a job's wait: how many of its unfinished items match and have an assignee
+	on        Pattern                // the trigger's On, parsed
+	items     triggerinfo.StallItems // of the committed items that match on; its AskingWaits is how many waits in asked are active
+	dueBefore int                    // the value of dueOrAsked before the current commit; math.MaxInt in a new watch
+	asked     map[string]int         // by the id of a job's wait: how many of its unfinished items match and have an assignee; no zeros
 }
 
 // dueOrAsked grows when there is new work, for a worker or a person.

@@ -9,7 +9,7 @@ import (
 
 // patternLine is the queue of the claims that wait for an item of one pattern, the oldest first.
 type patternLine struct {
-	numbers []string // the numbers of the waits, as keys of waitTable, in ascending order
+	numbers []string // the numbers of the waits, as keys of waitTable, in ascending order; a line goes with its last
 }
 
 // followPatternWait adds a wait to the line of its pattern if add is true. Otherwise it takes the wait out.
@@ -43,13 +43,13 @@ func (x *Txn) AwaitedByPattern(key string) (found bool) {
 // PatternWaits finds the claims that wait for an item of a pattern. A Txn uses it to serve several such claims in a row.
 type PatternWaits struct {
 	x      *Txn
-	passed map[lineFor]int // how many waits at the head of a line First has already ruled out
+	passed map[lineFor]int // how many waits at the head of a line First has ruled out; it only rises, and is nil at first
 }
 
 // lineFor is a line as the items of one assignee see it.
 type lineFor struct {
 	line     *patternLine
-	assignee string
+	assignee string // "" for the items that anybody may claim
 }
 
 // PatternWaits returns a finder that is valid until the Txn commits or discards. It does not see the waits that the Txn began.

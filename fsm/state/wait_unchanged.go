@@ -17,7 +17,7 @@ type sinceCheck struct {
 	names Pattern
 	loop  string // the waiting session, whose own writes are no news
 	rev   uint64
-	left  int // how many more records it may look at
+	left  int // how many more records it may look at, from MaxRecordsSeen down; below 0, the check has failed
 }
 
 // unchangedSince tells whether the committed records prove that no other loop changed what is watched after a rev.

@@ -74,9 +74,10 @@ func totalsOf(item *boardpb.ItemCounts, generation uint64) (totals []*boardpb.Co
 	return totals
 }
 
+// unlistedIndex leads to the ids of the records of unlisted attempts.
 type unlistedIndex struct {
-	memory            int
-	completed, others stringMap // from the time of the end to the id
+	memory            int       // the price of those records, in bytes
+	completed, others stringMap // by WallMs; each record is in one of them, and a commit leaves at most maxUnlisted in each
 }
 
 // follow adds a record to the index, or with sign -1 takes it out.

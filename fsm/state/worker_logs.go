@@ -42,8 +42,8 @@ func idOfLog(v *boardpb.AttemptLog) string {
 
 // logIndex is derived from a board's logs.
 type logIndex struct {
-	memory   int
-	byAge    stringMap // from the age of a log to its id
+	memory   int       // the price of the logs in byAge, in bytes; unlisted and lost count their own
+	byAge    stringMap // the id of each log, in the order of dropping: those that have ended by WallMs, and then the others
 	unlisted unlistedIndex
 	lost     lostIndex
 }

@@ -33,7 +33,7 @@ func idOfJobStep(v *boardpb.JobStep) string { return jobStepID(v.Key, v.Name) }
 // storedStep is a step. If its value is large and lies in the store of values, JobStep lacks the value and apart refers to it.
 type storedStep struct {
 	*boardpb.JobStep
-	apart *values.Ref
+	apart *values.Ref // nil if the value is in JobStep; exactly one of the two has it
 }
 
 func (s *State) storeStep(v *boardpb.JobStep) storedStep {
