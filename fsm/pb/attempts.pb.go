@@ -317,19 +317,21 @@ func (x *WorkerPolicy) GetFinishesWork() bool {
 }
 
 // Retries is what an item remembers of its failures until it is done or somebody retries it (feature level 6).
+// A lease has none while its count of attempts is 0.
 type Retries struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
-	Crashed bool                   `protobuf:"varint,1,opt,name=crashed,proto3" json:"crashed,omitempty"` // an attempt has crashed, or was lost with its worker
+	Crashed bool                   `protobuf:"varint,1,opt,name=crashed,proto3" json:"crashed,omitempty"` // an attempt has crashed, or was lost with its worker; later failures leave it set
 	// These are of the failures under WorkerPolicy.retry_for_ms.
-	Failures             uint32 `protobuf:"varint,2,opt,name=failures,proto3" json:"failures,omitempty"`                         // they do not count against the limit that parks an item for crashes and failed checks
-	PausedMs             int64  `protobuf:"varint,3,opt,name=paused_ms,json=pausedMs,proto3" json:"paused_ms,omitempty"`         // the sum of their pauses, with the one that may be running
-	RetryForMs           int64  `protobuf:"varint,4,opt,name=retry_for_ms,json=retryForMs,proto3" json:"retry_for_ms,omitempty"` // these three are of the worker that failed the item last
-	WorkerHash           uint64 `protobuf:"varint,5,opt,name=worker_hash,json=workerHash,proto3" json:"worker_hash,omitempty"`
-	Slot                 uint32 `protobuf:"varint,6,opt,name=slot,proto3" json:"slot,omitempty"`
-	NeedsSecondSlot      bool   `protobuf:"varint,7,opt,name=needs_second_slot,json=needsSecondSlot,proto3" json:"needs_second_slot,omitempty"`                 // its attempts and pauses are used up, and a failure on another slot parks it
-	PauseMs              int64  `protobuf:"varint,8,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`                                           // after its last failure
-	HandedOver           bool   `protobuf:"varint,9,opt,name=handed_over,json=handedOver,proto3" json:"handed_over,omitempty"`                                  // that was on a slot which has never succeeded, so another tries it before a long pause
-	FailuresWithoutLimit uint32 `protobuf:"varint,10,opt,name=failures_without_limit,json=failuresWithoutLimit,proto3" json:"failures_without_limit,omitempty"` // failed attempts for which no claim, namespace or retry_for_ms set a limit (feature level 7)
+	Failures        uint32 `protobuf:"varint,2,opt,name=failures,proto3" json:"failures,omitempty"`                         // they do not count against the limit that parks an item for crashes and failed checks
+	PausedMs        int64  `protobuf:"varint,3,opt,name=paused_ms,json=pausedMs,proto3" json:"paused_ms,omitempty"`         // the sum of their pauses, with the one that may be running, less what a retry has cut short
+	RetryForMs      int64  `protobuf:"varint,4,opt,name=retry_for_ms,json=retryForMs,proto3" json:"retry_for_ms,omitempty"` // these three are of the worker that failed the item last
+	WorkerHash      uint64 `protobuf:"varint,5,opt,name=worker_hash,json=workerHash,proto3" json:"worker_hash,omitempty"`   // of that worker's name
+	Slot            uint32 `protobuf:"varint,6,opt,name=slot,proto3" json:"slot,omitempty"`
+	NeedsSecondSlot bool   `protobuf:"varint,7,opt,name=needs_second_slot,json=needsSecondSlot,proto3" json:"needs_second_slot,omitempty"` // its attempts and pauses are used up, and a failure on another slot parks it
+	PauseMs         int64  `protobuf:"varint,8,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`                           // after its last failure; at least a second, or 0 if that failure has used up its retries
+	HandedOver      bool   `protobuf:"varint,9,opt,name=handed_over,json=handedOver,proto3" json:"handed_over,omitempty"`                  // that was on a slot which has never succeeded, so another tries it before a long pause
+	// Failed attempts for which no claim, namespace or retry_for_ms set a limit; the third parks it (feature level 7).
+	FailuresWithoutLimit uint32 `protobuf:"varint,10,opt,name=failures_without_limit,json=failuresWithoutLimit,proto3" json:"failures_without_limit,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -793,23 +795,24 @@ func (x *Report) GetAttempts() []*AttemptReport {
 
 // AttemptLog is the record of an attempt that has reported something, or that a worker did not complete.
 // The one without a key says only up to which time the board has dropped others to make room.
+// An attempt's log goes when its item stops listing the attempt. A record with unlisted or lost is no log, and never has both.
 type AttemptLog struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Key              string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Generation       uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Number           uint32                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
-	Process          *Process               `protobuf:"bytes,4,opt,name=process,proto3" json:"process,omitempty"`
-	BeganWallMs      int64                  `protobuf:"varint,5,opt,name=began_wall_ms,json=beganWallMs,proto3" json:"began_wall_ms,omitempty"`
-	WallMs           int64                  `protobuf:"varint,6,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"` // of its last change
-	Ended            bool                   `protobuf:"varint,7,opt,name=ended,proto3" json:"ended,omitempty"`
-	RetryTMs         int64                  `protobuf:"varint,8,opt,name=retry_t_ms,json=retryTMs,proto3" json:"retry_t_ms,omitempty"`         // if it failed: from when the item could be claimed again
-	Output           []*Output              `protobuf:"bytes,9,rep,name=output,proto3" json:"output,omitempty"`                                // the end of each stream
-	StdoutBytes      uint64                 `protobuf:"varint,10,opt,name=stdout_bytes,json=stdoutBytes,proto3" json:"stdout_bytes,omitempty"` // printed in all
-	StderrBytes      uint64                 `protobuf:"varint,11,opt,name=stderr_bytes,json=stderrBytes,proto3" json:"stderr_bytes,omitempty"`
-	PrintedWallMs    int64                  `protobuf:"varint,12,opt,name=printed_wall_ms,json=printedWallMs,proto3" json:"printed_wall_ms,omitempty"`
-	Progress         string                 `protobuf:"bytes,13,opt,name=progress,proto3" json:"progress,omitempty"`
-	ProgressWallMs   int64                  `protobuf:"varint,14,opt,name=progress_wall_ms,json=progressWallMs,proto3" json:"progress_wall_ms,omitempty"`
-	Last             bool                   `protobuf:"varint,15,opt,name=last,proto3" json:"last,omitempty"` // these five are as in AttemptReport
+	Number           uint32                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`                                          // from 1, among the attempts that count against the item's limit; 0: refunded or not known
+	Process          *Process               `protobuf:"bytes,4,opt,name=process,proto3" json:"process,omitempty"`                                         // of its loop when the log was made; absent if that had none, or was gone
+	BeganWallMs      int64                  `protobuf:"varint,5,opt,name=began_wall_ms,json=beganWallMs,proto3" json:"began_wall_ms,omitempty"`           // of its grant; 0 if the item had been granted again before the log was made
+	WallMs           int64                  `protobuf:"varint,6,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`                            // of its last change
+	Ended            bool                   `protobuf:"varint,7,opt,name=ended,proto3" json:"ended,omitempty"`                                            // its lease is over; it is never cleared, but reports may still come
+	RetryTMs         int64                  `protobuf:"varint,8,opt,name=retry_t_ms,json=retryTMs,proto3" json:"retry_t_ms,omitempty"`                    // if it failed: the board time from which the item could be claimed again; else 0
+	Output           []*Output              `protobuf:"bytes,9,rep,name=output,proto3" json:"output,omitempty"`                                           // the end of each stream, in at most 128 pieces; those of one stream ascend and do not overlap
+	StdoutBytes      uint64                 `protobuf:"varint,10,opt,name=stdout_bytes,json=stdoutBytes,proto3" json:"stdout_bytes,omitempty"`            // printed in all, so no piece of that stream ends beyond it; it only rises
+	StderrBytes      uint64                 `protobuf:"varint,11,opt,name=stderr_bytes,json=stderrBytes,proto3" json:"stderr_bytes,omitempty"`            // likewise
+	PrintedWallMs    int64                  `protobuf:"varint,12,opt,name=printed_wall_ms,json=printedWallMs,proto3" json:"printed_wall_ms,omitempty"`    // when it last printed, but not before began_wall_ms; 0 until then, and it only rises
+	Progress         string                 `protobuf:"bytes,13,opt,name=progress,proto3" json:"progress,omitempty"`                                      // the newest that was reported
+	ProgressWallMs   int64                  `protobuf:"varint,14,opt,name=progress_wall_ms,json=progressWallMs,proto3" json:"progress_wall_ms,omitempty"` // when that last changed; a report of the same text leaves it
+	Last             bool                   `protobuf:"varint,15,opt,name=last,proto3" json:"last,omitempty"`                                             // these five are as in AttemptReport
 	StdoutIsResult   bool                   `protobuf:"varint,16,opt,name=stdout_is_result,json=stdoutIsResult,proto3" json:"stdout_is_result,omitempty"`
 	SharesKey        string                 `protobuf:"bytes,17,opt,name=shares_key,json=sharesKey,proto3" json:"shares_key,omitempty"`
 	SharesGeneration uint64                 `protobuf:"varint,18,opt,name=shares_generation,json=sharesGeneration,proto3" json:"shares_generation,omitempty"`
@@ -1033,9 +1036,9 @@ func (x *AttemptLog) GetCovers() string {
 // It has a record beside the log. A board keeps the newest 10,000 that completed, and as many others.
 type UnlistedAttempt struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
-	Owner     string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
-	Counts    []*Count               `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"` // its totals so far
-	Completed bool                   `protobuf:"varint,3,opt,name=completed,proto3" json:"completed,omitempty"`
+	Owner     string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`          // only the reports of this principal change the record
+	Counts    []*Count               `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"`        // its totals so far; at most 16, and no name twice
+	Completed bool                   `protobuf:"varint,3,opt,name=completed,proto3" json:"completed,omitempty"` // it decides under which of the two limits the record counts, and never changes
 	// Feature level 6.
 	Added         []*Count `protobuf:"bytes,4,rep,name=added,proto3" json:"added,omitempty"`                           // as in AttemptCounts
 	PostedPos     uint64   `protobuf:"varint,5,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"` // of the item whose sums include it, or 0
@@ -1112,8 +1115,8 @@ func (x *UnlistedAttempt) GetPostedPos() uint64 {
 // that a late report can lower it. It has a record beside the log. A board keeps the newest 10,000.
 type LostAttempt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"` // of its end
-	Charges       []*BudgetCharge        `protobuf:"bytes,2,rep,name=charges,proto3" json:"charges,omitempty"`
+	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"`        // of its end
+	Charges       []*BudgetCharge        `protobuf:"bytes,2,rep,name=charges,proto3" json:"charges,omitempty"` // at most one for each budget; the record goes with the last
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1298,8 +1301,8 @@ func (x *BudgetCharge) GetPaidByBatch() float64 {
 type ItemCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
-	Attempts      []*AttemptCounts       `protobuf:"bytes,3,rep,name=attempts,proto3" json:"attempts,omitempty"` // by generation; 0 has the sums of those that the item no longer lists
+	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`       // at most 16; a new one goes at the end, so each keeps its index
+	Attempts      []*AttemptCounts       `protobuf:"bytes,3,rep,name=attempts,proto3" json:"attempts,omitempty"` // by rising generation, at most 10; 0 has the sums of those that the item no longer lists
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1358,8 +1361,8 @@ func (x *ItemCounts) GetAttempts() []*AttemptCounts {
 type AttemptCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
-	Values        []float64              `protobuf:"fixed64,2,rep,packed,name=values,proto3" json:"values,omitempty"`                            // in the order of the names; missing ones are 0
-	ReportedZeros uint32                 `protobuf:"varint,3,opt,name=reported_zeros,json=reportedZeros,proto3" json:"reported_zeros,omitempty"` // one bit for each name that it has reported as 0 (feature level 6)
+	Values        []float64              `protobuf:"fixed64,2,rep,packed,name=values,proto3" json:"values,omitempty"`                            // in the order of the names, and no more than those; missing ones are 0, and none is negative
+	ReportedZeros uint32                 `protobuf:"varint,3,opt,name=reported_zeros,json=reportedZeros,proto3" json:"reported_zeros,omitempty"` // bit i says that it has reported names[i] as 0 (feature level 6)
 	Added         []*Count               `protobuf:"bytes,4,rep,name=added,proto3" json:"added,omitempty"`                                       // the part of the values that came from AddCounts (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1427,29 +1430,29 @@ func (x *AttemptCounts) GetAdded() []*Count {
 // From feature level 5 on, a slot can have one too, and that of a worker stays for its history.
 type FailureStreak struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
-	Worker          string                 `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"` // its principal, a slash and its worker_id; for a slot also # and its number
-	Pattern         string                 `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	Keys            []string               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"` // the last few different items that it failed, the newest last
-	Failures        uint32                 `protobuf:"varint,4,opt,name=failures,proto3" json:"failures,omitempty"`
-	Loop            string                 `protobuf:"bytes,5,opt,name=loop,proto3" json:"loop,omitempty"` // these three are of the last failure
+	Worker          string                 `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"`      // its principal, a slash and its worker_id; for a slot also # and its number
+	Pattern         string                 `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`    // the worker's Process.pattern when the record was made
+	Keys            []string               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`          // up to 5 items that it failed last, the newest last; only with retry_for_ms can one come twice
+	Failures        uint32                 `protobuf:"varint,4,opt,name=failures,proto3" json:"failures,omitempty"` // a record with 0 and without history is removed
+	Loop            string                 `protobuf:"bytes,5,opt,name=loop,proto3" json:"loop,omitempty"`          // these three are of the last failure
 	Rev             uint64                 `protobuf:"varint,6,opt,name=rev,proto3" json:"rev,omitempty"`
 	TMs             int64                  `protobuf:"varint,7,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
-	Probes          uint32                 `protobuf:"varint,8,opt,name=probes,proto3" json:"probes,omitempty"`                    // the items that it has been given while it backed off
-	ProbeKey        string                 `protobuf:"bytes,9,opt,name=probe_key,json=probeKey,proto3" json:"probe_key,omitempty"` // the last of them
-	ProbeGeneration uint64                 `protobuf:"varint,10,opt,name=probe_generation,json=probeGeneration,proto3" json:"probe_generation,omitempty"`
+	Probes          uint32                 `protobuf:"varint,8,opt,name=probes,proto3" json:"probes,omitempty"`                                           // the items that it has been given while it backed off
+	ProbeKey        string                 `protobuf:"bytes,9,opt,name=probe_key,json=probeKey,proto3" json:"probe_key,omitempty"`                        // the last of them
+	ProbeGeneration uint64                 `protobuf:"varint,10,opt,name=probe_generation,json=probeGeneration,proto3" json:"probe_generation,omitempty"` // of that grant; the probe runs while the item is held with this generation
 	OthersTMs       int64                  `protobuf:"varint,11,opt,name=others_t_ms,json=othersTMs,proto3" json:"others_t_ms,omitempty"`                 // when somebody who is no worker last completed an item of the pattern
 	OthersSucceeded bool                   `protobuf:"varint,12,opt,name=others_succeeded,json=othersSucceeded,proto3" json:"others_succeeded,omitempty"` // anybody has completed one since this worker began to back off
 	// Feature level 5. There, probes counts those that failed, and others_t_ms is the last sign that anybody else does better.
 	Strikes       uint32         `protobuf:"varint,13,opt,name=strikes,proto3" json:"strikes,omitempty"`                                    // the different items that it has failed, where a batch counts as one
 	FirstGrantRev uint64         `protobuf:"varint,14,opt,name=first_grant_rev,json=firstGrantRev,proto3" json:"first_grant_rev,omitempty"` // of the first of them
-	BackOffRev    uint64         `protobuf:"varint,15,opt,name=back_off_rev,json=backOffRev,proto3" json:"back_off_rev,omitempty"`          // of the fifth strike
+	BackOffRev    uint64         `protobuf:"varint,15,opt,name=back_off_rev,json=backOffRev,proto3" json:"back_off_rev,omitempty"`          // of the fifth strike, or of a later failure that began a new run; 0 before, and with retry_for_ms
 	BackOffTMs    int64          `protobuf:"varint,16,opt,name=back_off_t_ms,json=backOffTMs,proto3" json:"back_off_t_ms,omitempty"`        // when the ride-out began
 	RanMs         int64          `protobuf:"varint,17,opt,name=ran_ms,json=ranMs,proto3" json:"ran_ms,omitempty"`                           // how long the last failure took
 	FailsAlone    bool           `protobuf:"varint,18,opt,name=fails_alone,json=failsAlone,proto3" json:"fails_alone,omitempty"`            // it has failed again after others had succeeded
-	History       *WorkerHistory `protobuf:"bytes,19,opt,name=history,proto3" json:"history,omitempty"`
+	History       *WorkerHistory `protobuf:"bytes,19,opt,name=history,proto3" json:"history,omitempty"`                                     // only in the record of a whole worker; it stays when a success clears the failures
 	// Feature level 6. A worker with retry_for_ms has a streak only for each slot. There, strikes counts the untried items that
 	// it has failed since any success, probes its pauses, and back_off_t_ms is when it slowed down.
-	Groups        []*GroupStrikes `protobuf:"bytes,20,rep,name=groups,proto3" json:"groups,omitempty"` // the one that failed last comes last
+	Groups        []*GroupStrikes `protobuf:"bytes,20,rep,name=groups,proto3" json:"groups,omitempty"` // at most 64, and no prefix twice; the one that failed last comes last
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1627,8 +1630,8 @@ func (x *FailureStreak) GetGroups() []*GroupStrikes {
 // GroupStrikes counts the untried items of a group that a slot has failed since it last completed one of that group.
 type GroupStrikes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // of the keys of a group under a fair rule; "" is all items outside such rules
-	Strikes       uint32                 `protobuf:"varint,2,opt,name=strikes,proto3" json:"strikes,omitempty"`
+	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`    // of the keys of a group under a fair rule; "" is all items outside such rules
+	Strikes       uint32                 `protobuf:"varint,2,opt,name=strikes,proto3" json:"strikes,omitempty"` // at least 1; from 5 on, the slot pauses between the items of this group
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1681,15 +1684,15 @@ func (x *GroupStrikes) GetStrikes() uint32 {
 type WorkerHistory struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	FirstSuccessTMs int64                  `protobuf:"varint,1,opt,name=first_success_t_ms,json=firstSuccessTMs,proto3" json:"first_success_t_ms,omitempty"` // when its first successful job began
-	LastSuccessTMs  int64                  `protobuf:"varint,2,opt,name=last_success_t_ms,json=lastSuccessTMs,proto3" json:"last_success_t_ms,omitempty"`    // when its last one ended
-	LastBeganTMs    int64                  `protobuf:"varint,3,opt,name=last_began_t_ms,json=lastBeganTMs,proto3" json:"last_began_t_ms,omitempty"`          // the latest time at which one began
+	LastSuccessTMs  int64                  `protobuf:"varint,2,opt,name=last_success_t_ms,json=lastSuccessTMs,proto3" json:"last_success_t_ms,omitempty"`    // when its last one ended; 0: it has never succeeded
+	LastBeganTMs    int64                  `protobuf:"varint,3,opt,name=last_began_t_ms,json=lastBeganTMs,proto3" json:"last_began_t_ms,omitempty"`          // the latest time at which one began; it only rises
 	WaitedMs        int64                  `protobuf:"varint,4,opt,name=waited_ms,json=waitedMs,proto3" json:"waited_ms,omitempty"`                          // in outages that are over
 	OutageRev       uint64                 `protobuf:"varint,5,opt,name=outage_rev,json=outageRev,proto3" json:"outage_rev,omitempty"`                       // its failures up to this rev prove nothing about their items
-	RestEndTMs      int64                  `protobuf:"varint,6,opt,name=rest_end_t_ms,json=restEndTMs,proto3" json:"rest_end_t_ms,omitempty"`                // see Release.pause_worker_ms
-	Draining        bool                   `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
-	HasFailed       bool                   `protobuf:"varint,8,opt,name=has_failed,json=hasFailed,proto3" json:"has_failed,omitempty"`      // without it, no slot has a streak, which spares each claim a lookup
-	ProvenSlots     []byte                 `protobuf:"bytes,9,opt,name=proven_slots,json=provenSlots,proto3" json:"proven_slots,omitempty"` // with retry_for_ms: one bit for each slot that has completed an item (feature level 6)
-	DiskLimits      uint32                 `protobuf:"varint,10,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"`  // each DiskLimit for which it has given an item back (feature level 6)
+	RestEndTMs      int64                  `protobuf:"varint,6,opt,name=rest_end_t_ms,json=restEndTMs,proto3" json:"rest_end_t_ms,omitempty"`                // it gets no item before this board time, which only rises; see Release.pause_worker_ms
+	Draining        bool                   `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`                                          // a loop of it has opened with WorkerPolicy.draining; it is never cleared
+	HasFailed       bool                   `protobuf:"varint,8,opt,name=has_failed,json=hasFailed,proto3" json:"has_failed,omitempty"`                       // without it, no slot has a streak, which spares each claim a lookup
+	ProvenSlots     []byte                 `protobuf:"bytes,9,opt,name=proven_slots,json=provenSlots,proto3" json:"proven_slots,omitempty"`                  // with retry_for_ms: one bit for each slot that has completed an item (feature level 6)
+	DiskLimits      uint32                 `protobuf:"varint,10,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"`                   // each DiskLimit for which it has given an item back (feature level 6)
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }

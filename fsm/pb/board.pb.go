@@ -8203,16 +8203,16 @@ func (x *Rate) GetPerMs() int64 {
 // QueueRule governs the grants of all keys that its pattern matches. A grant must satisfy every rule of its key.
 type QueueRule struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
-	Pattern    string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Pattern    string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                          // unique on its board; the record goes when the rule has no effect left
 	Paused     bool                   `protobuf:"varint,2,opt,name=paused,proto3" json:"paused,omitempty"`                           // nothing is granted
 	MaxRunning uint32                 `protobuf:"varint,3,opt,name=max_running,json=maxRunning,proto3" json:"max_running,omitempty"` // leases at a time; 0: no limit
-	Rate       *Rate                  `protobuf:"bytes,4,opt,name=rate,proto3" json:"rate,omitempty"`
-	Open       bool                   `protobuf:"varint,5,opt,name=open,proto3" json:"open,omitempty"`           // more items are coming
-	Finishing  bool                   `protobuf:"varint,6,opt,name=finishing,proto3" json:"finishing,omitempty"` // it was open; waiting claims are woken once its last item has ended
-	Author     string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`        // of the last change
-	Reason     string                 `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`        // stored by another: show it fenced
-	WallMs     int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	Grants     []*Grants              `protobuf:"bytes,10,rep,name=grants,proto3" json:"grants,omitempty"` // those that count against the rate, oldest first
+	Rate       *Rate                  `protobuf:"bytes,4,opt,name=rate,proto3" json:"rate,omitempty"`                                // absent: no limit, and grants is empty; else both of its numbers are above 0
+	Open       bool                   `protobuf:"varint,5,opt,name=open,proto3" json:"open,omitempty"`                               // more items are coming
+	Finishing  bool                   `protobuf:"varint,6,opt,name=finishing,proto3" json:"finishing,omitempty"`                     // it was open; waiting claims are woken once its last item has ended
+	Author     string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`                            // of the last change
+	Reason     string                 `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`                            // stored by another: show it fenced
+	WallMs     int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`             // of that change; these three stay as they are while a pause lasts
+	Grants     []*Grants              `protobuf:"bytes,10,rep,name=grants,proto3" json:"grants,omitempty"`                           // those that count against the rate, oldest first
 	// Feature level 5.
 	Fair          bool        `protobuf:"varint,11,opt,name=fair,proto3" json:"fair,omitempty"`                   // groups take turns; a group is the first key segment after the pattern's fixed prefix
 	Budgets       []*Spending `protobuf:"bytes,12,rep,name=budgets,proto3" json:"budgets,omitempty"`              // at most 8, by name and window
@@ -8418,7 +8418,7 @@ func (x *QueueBudget) GetPerMs() int64 {
 // Spending is a budget with what counts against it. A fork and a restore keep it.
 type Spending struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
-	Budget      *QueueBudget           `protobuf:"bytes,1,opt,name=budget,proto3" json:"budget,omitempty"`
+	Budget      *QueueBudget           `protobuf:"bytes,1,opt,name=budget,proto3" json:"budget,omitempty"`                                 // always present, and with a limit
 	ByOperator  bool                   `protobuf:"varint,2,opt,name=by_operator,json=byOperator,proto3" json:"by_operator,omitempty"`      // an operator set it, so nobody else may change or remove it
 	SinceWallMs int64                  `protobuf:"varint,3,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // when it was first set, or last reset
 	Spent       []*Spent               `protobuf:"bytes,4,rep,name=spent,proto3" json:"spent,omitempty"`                                   // oldest first; without a window there is at most one
@@ -8585,9 +8585,9 @@ func (x *Spending) GetLenders() []string {
 // Spent is the sum of rises that were reported close together. All count as reported at the time of the last one.
 type Spent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	TMs   int64                  `protobuf:"varint,1,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
-	Units uint64                 `protobuf:"varint,2,opt,name=units,proto3" json:"units,omitempty"`
-	Nanos uint32                 `protobuf:"varint,3,opt,name=nanos,proto3" json:"nanos,omitempty"`
+	TMs   int64                  `protobuf:"varint,1,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"` // the board time of that last one; it counts until t_ms + per_ms, or for ever without a window
+	Units uint64                 `protobuf:"varint,2,opt,name=units,proto3" json:"units,omitempty"`        // the whole part of the amount
+	Nanos uint32                 `protobuf:"varint,3,opt,name=nanos,proto3" json:"nanos,omitempty"`        // its billionths, below 1,000,000,000
 	// Feature level 6.
 	EstimatedUnits   uint64 `protobuf:"varint,4,opt,name=estimated_units,json=estimatedUnits,proto3" json:"estimated_units,omitempty"` // how much of the amount is from Spending.per_job, and not from reports
 	EstimatedNanos   uint32 `protobuf:"varint,5,opt,name=estimated_nanos,json=estimatedNanos,proto3" json:"estimated_nanos,omitempty"`
@@ -8724,7 +8724,7 @@ func (x *Grants) GetCount() uint32 {
 // Retried tells the next claimants why an item came back.
 type Retried struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`
+	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`                                // who last sent a result back, or retried the item with a note
 	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`                            // stored by another: show it fenced
 	ResultRef     string                 `protobuf:"bytes,3,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // the result that was sent back, as key@version
 	Worker        string                 `protobuf:"bytes,4,opt,name=worker,proto3" json:"worker,omitempty"`                        // who had completed the item
@@ -8965,26 +8965,26 @@ func (x *TriggerRemove) GetName() string {
 // Trigger is the record of one.
 type Trigger struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
-	Name       string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	On         string                 `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`
-	Post       string                 `protobuf:"bytes,3,opt,name=post,proto3" json:"post,omitempty"` // a number follows it directly
-	Event      TriggerEvent           `protobuf:"varint,4,opt,name=event,proto3,enum=raftboard.board.v1.TriggerEvent" json:"event,omitempty"`
-	Existing   bool                   `protobuf:"varint,5,opt,name=existing,proto3" json:"existing,omitempty"`
-	MaxDepth   uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`
-	Author     string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"` // the poster of its items
-	Rev        uint64                 `protobuf:"varint,8,opt,name=rev,proto3" json:"rev,omitempty"`      // of the commit that added it
-	WallMs     int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	Posted     uint64                 `protobuf:"varint,10,opt,name=posted,proto3" json:"posted,omitempty"`                           // items so far
-	CatchingUp bool                   `protobuf:"varint,11,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"` // it is still going through what was there before that commit
-	FromKey    string                 `protobuf:"bytes,12,opt,name=from_key,json=fromKey,proto3" json:"from_key,omitempty"`           // and goes on at this key
-	FromNumber uint64                 `protobuf:"varint,13,opt,name=from_number,json=fromNumber,proto3" json:"from_number,omitempty"` // and this version or message
+	Name       string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                                         // unique on its board, among schedules too
+	On         string                 `protobuf:"bytes,2,opt,name=on,proto3" json:"on,omitempty"`                                             // a key or a pattern, or empty exactly for a schedule; on, post and event never change
+	Post       string                 `protobuf:"bytes,3,opt,name=post,proto3" json:"post,omitempty"`                                         // a number follows it directly
+	Event      TriggerEvent           `protobuf:"varint,4,opt,name=event,proto3,enum=raftboard.board.v1.TriggerEvent" json:"event,omitempty"` // never unspecified
+	Existing   bool                   `protobuf:"varint,5,opt,name=existing,proto3" json:"existing,omitempty"`                                // it also handles what was there before it was added; it is never cleared
+	MaxDepth   uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`                // above 0; an item that lies deeper in a chain of triggers is posted as parked
+	Author     string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`                                     // the poster of its items
+	Rev        uint64                 `protobuf:"varint,8,opt,name=rev,proto3" json:"rev,omitempty"`                                          // of the commit that added it
+	WallMs     int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`                      // when it was added; a change of its settings leaves this, rev and author
+	Posted     uint64                 `protobuf:"varint,10,opt,name=posted,proto3" json:"posted,omitempty"`                                   // items so far
+	CatchingUp bool                   `protobuf:"varint,11,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`         // it is still going through what was there before that commit
+	FromKey    string                 `protobuf:"bytes,12,opt,name=from_key,json=fromKey,proto3" json:"from_key,omitempty"`                   // and goes on at this key
+	FromNumber uint64                 `protobuf:"varint,13,opt,name=from_number,json=fromNumber,proto3" json:"from_number,omitempty"`         // and this version or message
 	// Feature level 5, for the event stalled.
 	StalledForMs       int64  `protobuf:"varint,14,opt,name=stalled_for_ms,json=stalledForMs,proto3" json:"stalled_for_ms,omitempty"`
 	Stall              *Stall `protobuf:"bytes,15,opt,name=stall,proto3" json:"stall,omitempty"`                                                          // absent while the pattern has no work that could be due
 	RoundsNoticeWallMs int64  `protobuf:"varint,16,opt,name=rounds_notice_wall_ms,json=roundsNoticeWallMs,proto3" json:"rounds_notice_wall_ms,omitempty"` // when it last reported an item that keeps being sent back (feature level 6)
 	// Feature level 6, for the event schedule.
 	Schedule      *Schedule         `protobuf:"bytes,17,opt,name=schedule,proto3" json:"schedule,omitempty"`
-	Progress      *ScheduleProgress `protobuf:"bytes,18,opt,name=progress,proto3" json:"progress,omitempty"`
+	Progress      *ScheduleProgress `protobuf:"bytes,18,opt,name=progress,proto3" json:"progress,omitempty"` // this and schedule are present exactly with that event
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9149,15 +9149,15 @@ func (x *Trigger) GetProgress() *ScheduleProgress {
 // once there is a cause.
 type Stall struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	SinceWallMs   int64                  `protobuf:"varint,1,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"`
-	CheckTMs      int64                  `protobuf:"varint,2,opt,name=check_t_ms,json=checkTMs,proto3" json:"check_t_ms,omitempty"` // when the board next looks for a cause
-	EndedTMs      int64                  `protobuf:"varint,3,opt,name=ended_t_ms,json=endedTMs,proto3" json:"ended_t_ms,omitempty"` // when an attempt last ended, to the second
-	Tolerated     uint32                 `protobuf:"varint,4,opt,name=tolerated,proto3" json:"tolerated,omitempty"`                 // how many more items may fail their first attempt before parking counts as a stall
-	Parked        bool                   `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`                       // an item was parked after that
-	Cause         string                 `protobuf:"bytes,6,opt,name=cause,proto3" json:"cause,omitempty"`                          // no_worker, outage, budget, postponed, paused, rate_limit, running, busy, full, parked or blocked
-	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`                        // a sentence with the next command
-	Notified      bool                   `protobuf:"varint,8,opt,name=notified,proto3" json:"notified,omitempty"`                   // no notice is waiting to be posted
-	Notices       *StallNotices          `protobuf:"bytes,9,opt,name=notices,proto3" json:"notices,omitempty"`                      // absent until the first one is posted (feature level 6)
+	SinceWallMs   int64                  `protobuf:"varint,1,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // when its clock last started
+	CheckTMs      int64                  `protobuf:"varint,2,opt,name=check_t_ms,json=checkTMs,proto3" json:"check_t_ms,omitempty"`          // when the board next looks for a cause
+	EndedTMs      int64                  `protobuf:"varint,3,opt,name=ended_t_ms,json=endedTMs,proto3" json:"ended_t_ms,omitempty"`          // when an attempt last ended, to the second
+	Tolerated     uint32                 `protobuf:"varint,4,opt,name=tolerated,proto3" json:"tolerated,omitempty"`                          // how many more items may fail their first attempt before parking counts as a stall
+	Parked        bool                   `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`                                // an item was parked after that
+	Cause         string                 `protobuf:"bytes,6,opt,name=cause,proto3" json:"cause,omitempty"`                                   // no_worker, outage, budget, postponed, paused, rate_limit, running, busy, full, parked or blocked
+	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`                                 // a sentence with the next command
+	Notified      bool                   `protobuf:"varint,8,opt,name=notified,proto3" json:"notified,omitempty"`                            // no notice is waiting to be posted
+	Notices       *StallNotices          `protobuf:"bytes,9,opt,name=notices,proto3" json:"notices,omitempty"`                               // absent until the first one is posted (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9335,19 +9335,19 @@ func (x *StallNotices) GetRepeats() uint32 {
 // Firing is an event whose items are not all posted yet.
 type Firing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"` // of the event
-	Sub           uint32                 `protobuf:"varint,2,opt,name=sub,proto3" json:"sub,omitempty"`
-	Ref           string                 `protobuf:"bytes,3,opt,name=ref,proto3" json:"ref,omitempty"` // the cause, as it is cited
-	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
-	Author        string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
-	Value         []byte                 `protobuf:"bytes,6,opt,name=value,proto3" json:"value,omitempty"`
-	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
-	Depth         uint32                 `protobuf:"varint,8,opt,name=depth,proto3" json:"depth,omitempty"` // of the item under which the event happened
-	Chain         string                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`
-	Triggers      []*Trigger             `protobuf:"bytes,10,rep,name=triggers,proto3" json:"triggers,omitempty"` // those that still owe an item
-	Source        string                 `protobuf:"bytes,11,opt,name=source,proto3" json:"source,omitempty"`
-	Attachments   []*Attachment          `protobuf:"bytes,12,rep,name=attachments,proto3" json:"attachments,omitempty"`
-	Lineage       *Lineage               `protobuf:"bytes,13,opt,name=lineage,proto3" json:"lineage,omitempty"` // what its items begin with (feature level 5)
+	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"`                 // of the event
+	Sub           uint32                 `protobuf:"varint,2,opt,name=sub,proto3" json:"sub,omitempty"`                 // with rev, it identifies the firing, and orders it among the others
+	Ref           string                 `protobuf:"bytes,3,opt,name=ref,proto3" json:"ref,omitempty"`                  // the cause, as it is cited
+	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`                  // on which the event happened; for an ending that is the item, even if ref is its result
+	Author        string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`            // of the cause; for an ending, the item's last holder if there was one
+	Value         []byte                 `protobuf:"bytes,6,opt,name=value,proto3" json:"value,omitempty"`              // a copy of the cause's JSON; empty if the board no longer had that version
+	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`            // the item's reason at its ending, or that of an invalidation; else empty
+	Depth         uint32                 `protobuf:"varint,8,opt,name=depth,proto3" json:"depth,omitempty"`             // of the item under which the event happened
+	Chain         string                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`              // the names of the triggers that depth counts; its items add their own
+	Triggers      []*Trigger             `protobuf:"bytes,10,rep,name=triggers,proto3" json:"triggers,omitempty"`       // those that still owe an item
+	Source        string                 `protobuf:"bytes,11,opt,name=source,proto3" json:"source,omitempty"`           // that of the cause's version
+	Attachments   []*Attachment          `protobuf:"bytes,12,rep,name=attachments,proto3" json:"attachments,omitempty"` // those of the cause, which its items get; none if a trigger posted the cause
+	Lineage       *Lineage               `protobuf:"bytes,13,opt,name=lineage,proto3" json:"lineage,omitempty"`         // what its items begin with (feature level 5)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12797,7 +12797,7 @@ func (x *Lease) GetDiskLimits() uint32 {
 // Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
 type Rounds struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`                                  // at least 1; it begins anew when a result that has stood for 12 hours is sent back
 	SinceWallMs   int64                  `protobuf:"varint,2,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // the first time
 	Reviewer      string                 `protobuf:"bytes,3,opt,name=reviewer,proto3" json:"reviewer,omitempty"`                             // the item whose job did so last
 	unknownFields protoimpl.UnknownFields
@@ -13212,7 +13212,7 @@ func (x *InputGaps) GetInvalidated() uint64 {
 // the last step that comes after the pattern is done, so that tonight's step does not miss last night's items.
 type PatternRuns struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
-	Pattern        string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Pattern        string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                                        // as it stands in after; it has a star
 	Runs           []*PatternRun          `protobuf:"bytes,2,rep,name=runs,proto3" json:"runs,omitempty"`                                              // 1 to 16, the oldest first
 	Rev            uint64                 `protobuf:"varint,3,opt,name=rev,proto3" json:"rev,omitempty"`                                               // at which it was made
 	SparesAfterRev uint64                 `protobuf:"varint,4,opt,name=spares_after_rev,json=sparesAfterRev,proto3" json:"spares_after_rev,omitempty"` // no pending step waits for the items that were done up to this rev
@@ -13280,14 +13280,14 @@ func (x *PatternRuns) GetSparesAfterRev() uint64 {
 
 type PatternRun struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	FromPos       uint64                 `protobuf:"varint,1,opt,name=from_pos,json=fromPos,proto3" json:"from_pos,omitempty"`    // its steps were posted from this place on
-	AfterRev      uint64                 `protobuf:"varint,2,opt,name=after_rev,json=afterRev,proto3" json:"after_rev,omitempty"` // its items were done after this rev
-	Begun         bool                   `protobuf:"varint,3,opt,name=begun,proto3" json:"begun,omitempty"`                       // it has such an item; until then, its steps belong to the run before it
-	Gone          uint64                 `protobuf:"varint,4,opt,name=gone,proto3" json:"gone,omitempty"`
-	PerhapsGone   uint64                 `protobuf:"varint,5,opt,name=perhaps_gone,json=perhapsGone,proto3" json:"perhaps_gone,omitempty"`
-	RemovedPos    uint64                 `protobuf:"varint,6,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"`   // the next place in the order of posting when gone last rose (feature level 7)
-	Redoes        bool                   `protobuf:"varint,7,opt,name=redoes,proto3" json:"redoes,omitempty"`                             // an item of an earlier run was done again in it (feature level 7)
-	EarlierFrom   string                 `protobuf:"bytes,8,opt,name=earlier_from,json=earlierFrom,proto3" json:"earlier_from,omitempty"` // no done item of an earlier run is left below this key (feature level 7)
+	FromPos       uint64                 `protobuf:"varint,1,opt,name=from_pos,json=fromPos,proto3" json:"from_pos,omitempty"`             // its steps were posted from this place on
+	AfterRev      uint64                 `protobuf:"varint,2,opt,name=after_rev,json=afterRev,proto3" json:"after_rev,omitempty"`          // its items were done after this rev
+	Begun         bool                   `protobuf:"varint,3,opt,name=begun,proto3" json:"begun,omitempty"`                                // it has such an item; until then, its steps belong to the run before it
+	Gone          uint64                 `protobuf:"varint,4,opt,name=gone,proto3" json:"gone,omitempty"`                                  // its done items that were removed, or have lost their result
+	PerhapsGone   uint64                 `protobuf:"varint,5,opt,name=perhaps_gone,json=perhapsGone,proto3" json:"perhaps_gone,omitempty"` // up to so many more: removed before the record was made, or from an older run merged into this one
+	RemovedPos    uint64                 `protobuf:"varint,6,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"`    // the next place in the order of posting when gone last rose (feature level 7)
+	Redoes        bool                   `protobuf:"varint,7,opt,name=redoes,proto3" json:"redoes,omitempty"`                              // an item of an earlier run was done again in it (feature level 7)
+	EarlierFrom   string                 `protobuf:"bytes,8,opt,name=earlier_from,json=earlierFrom,proto3" json:"earlier_from,omitempty"`  // no done item of an earlier run is left below this key (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13382,8 +13382,8 @@ func (x *PatternRun) GetEarlierFrom() string {
 // that its item began with. For a version that is gone, it is everything, for as long as something rests on that version.
 type Ancestry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Ref           string                 `protobuf:"bytes,1,opt,name=ref,proto3" json:"ref,omitempty"`
-	Refs          []string               `protobuf:"bytes,2,rep,name=refs,proto3" json:"refs,omitempty"`
+	Ref           string                 `protobuf:"bytes,1,opt,name=ref,proto3" json:"ref,omitempty"`                // of the version, as it is cited; a board has one record for it at most
+	Refs          []string               `protobuf:"bytes,2,rep,name=refs,proto3" json:"refs,omitempty"`              // what it rests on, in the same form
 	Patterns      []string               `protobuf:"bytes,3,rep,name=patterns,proto3" json:"patterns,omitempty"`      // keys and patterns of the items that were too many to list
 	Incomplete    bool                   `protobuf:"varint,4,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // it may also rest on others
 	Rev           uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`               // of the version
@@ -15157,8 +15157,8 @@ func (x *Removed) GetRuns() []*EndedRun {
 // EndedRun says that a last step was done and has been removed. The items that it came after are no match for the next one.
 type EndedRun struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	Rev           uint64                 `protobuf:"varint,2,opt,name=rev,proto3" json:"rev,omitempty"` // at which the step was done
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // of that step's after; no two runs of a board have the same
+	Rev           uint64                 `protobuf:"varint,2,opt,name=rev,proto3" json:"rev,omitempty"`        // at which the step was done
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15210,10 +15210,10 @@ func (x *EndedRun) GetRev() uint64 {
 // RemovedGroup counts the removed items whose keys have so many segments and start with a prefix.
 type RemovedGroup struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
-	Segments uint32                 `protobuf:"varint,1,opt,name=segments,proto3" json:"segments,omitempty"`
-	Prefix   string                 `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	Whole    bool                   `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"` // the prefix is the whole key
-	Count    uint64                 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	Segments uint32                 `protobuf:"varint,1,opt,name=segments,proto3" json:"segments,omitempty"` // 1 to 8
+	Prefix   string                 `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`      // no other group of as many segments includes this one
+	Whole    bool                   `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"`       // the prefix is the whole key
+	Count    uint64                 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`       // above 0
 	// Feature level 4. When the newest item ended that retention removed, for as long as it counts as a match for after.
 	DoneWallMs      int64  `protobuf:"varint,5,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
 	CancelledWallMs int64  `protobuf:"varint,6,opt,name=cancelled_wall_ms,json=cancelledWallMs,proto3" json:"cancelled_wall_ms,omitempty"`
@@ -15312,16 +15312,16 @@ func (x *RemovedGroup) GetRemovedPos() uint64 {
 // FollowUp is what a change of items has left for later commits (feature level 4).
 type FollowUp struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
-	Kind       FollowUp_Kind          `protobuf:"varint,1,opt,name=kind,proto3,enum=raftboard.board.v1.FollowUp_Kind" json:"kind,omitempty"`
-	Key        string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`                                  // the item, or the entry of after
-	From       string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`                                // the key to go on with
-	Edges      []string               `protobuf:"bytes,4,rep,name=edges,proto3" json:"edges,omitempty"`                              // unmet: pairs of from and below of the dependents that are out of date; the last may be open
-	Matched    bool                   `protobuf:"varint,5,opt,name=matched,proto3" json:"matched,omitempty"`                         // followers: they no longer wait for a first match
-	Needs      []string               `protobuf:"bytes,6,rep,name=needs,proto3" json:"needs,omitempty"`                              // unlink. cancel: the keys and patterns that it spares
-	PostedPos  uint64                 `protobuf:"varint,7,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`    // unlink, lost, and job_waits from feature level 7: the item's place in the order of posting
-	RemovedPos uint64                 `protobuf:"varint,8,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // lost: the next such place when it was removed
-	Command    *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                          // steering: the next step
-	UntilTMs   int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`    // steering: hooks must see that step, so the board waits until then for its caller to send it
+	Kind       FollowUp_Kind          `protobuf:"varint,1,opt,name=kind,proto3,enum=raftboard.board.v1.FollowUp_Kind" json:"kind,omitempty"` // a board has at most one follow-up for each kind and key
+	Key        string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`                                          // the item, or the entry of after
+	From       string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`                                        // the key to go on with
+	Edges      []string               `protobuf:"bytes,4,rep,name=edges,proto3" json:"edges,omitempty"`                                      // unmet: pairs of from and below of the dependents that are out of date; the last may be open
+	Matched    bool                   `protobuf:"varint,5,opt,name=matched,proto3" json:"matched,omitempty"`                                 // followers: they no longer wait for a first match
+	Needs      []string               `protobuf:"bytes,6,rep,name=needs,proto3" json:"needs,omitempty"`                                      // unlink. cancel: the keys and patterns that it spares
+	PostedPos  uint64                 `protobuf:"varint,7,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`            // unlink, lost, and job_waits from feature level 7: the item's place in the order of posting
+	RemovedPos uint64                 `protobuf:"varint,8,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"`         // lost: the next such place when it was removed
+	Command    *Command               `protobuf:"bytes,9,opt,name=command,proto3" json:"command,omitempty"`                                  // steering: the next step
+	UntilTMs   int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`            // steering: hooks must see that step, so the board waits until then for its caller to send it
 	// Feature level 5.
 	Recheck       bool      `protobuf:"varint,11,opt,name=recheck,proto3" json:"recheck,omitempty"`                         // followers: each of them also looks for a feeder. feeder: when all have, they look once more
 	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`                               // outdated, feeder: the pass that from belongs to

@@ -175,9 +175,9 @@ func (x *Review) GetRefundIfLost() bool {
 type ItemReview struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"` // of the lease whose completions are offers; 0: none
-	Offer      *Offer                 `protobuf:"bytes,3,opt,name=offer,proto3" json:"offer,omitempty"`            // the last one
-	Notes      []*ReviewNote          `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`            // the newest attempt first, and only of those that the item lists
+	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"` // of the lease whose completions are offers, so never above the item's; 0: none
+	Offer      *Offer                 `protobuf:"bytes,3,opt,name=offer,proto3" json:"offer,omitempty"`            // the last one; absent from a begin or an end until the next completion under review
+	Notes      []*ReviewNote          `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`            // one for each attempt at most, the newest first, and only of those that the item lists
 	// Feature level 5.
 	Failed         *FailedFiles  `protobuf:"bytes,5,opt,name=failed,proto3" json:"failed,omitempty"`
 	CarriedFiles   []*Attachment `protobuf:"bytes,6,rep,name=carried_files,json=carriedFiles,proto3" json:"carried_files,omitempty"`        // a read adds their tickets for the holder of the item
@@ -276,8 +276,8 @@ func (x *ItemReview) GetCancelledAfter() uint64 {
 // FailedFiles are those of the last failed attempt that stored any. Their ref is KEY@failed.
 type FailedFiles struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
-	Attachments   []*Attachment          `protobuf:"bytes,2,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`  // of that attempt; files of a lower one do not replace these
+	Attachments   []*Attachment          `protobuf:"bytes,2,rep,name=attachments,proto3" json:"attachments,omitempty"` // never empty, and stored without tickets
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -329,8 +329,8 @@ func (x *FailedFiles) GetAttachments() []*Attachment {
 // Offer is a completion that has not counted yet.
 type Offer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Worker        string                 `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"`
-	Result        []byte                 `protobuf:"bytes,2,opt,name=result,proto3,oneof" json:"result,omitempty"`
+	Worker        string                 `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"`       // the principal that sent it
+	Result        []byte                 `protobuf:"bytes,2,opt,name=result,proto3,oneof" json:"result,omitempty"` // at most 1 MiB; it was fit to be stored when it was offered
 	ResultsKey    string                 `protobuf:"bytes,3,opt,name=results_key,json=resultsKey,proto3" json:"results_key,omitempty"`
 	Cites         []string               `protobuf:"bytes,4,rep,name=cites,proto3" json:"cites,omitempty"`                                   // with their versions
 	Attachments   []*Attachment          `protobuf:"bytes,5,rep,name=attachments,proto3" json:"attachments,omitempty"`                       // a read adds their tickets for the holder of the item
@@ -413,9 +413,9 @@ func (x *Offer) GetRepeatedStep() string {
 
 type ReviewNote struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
-	Note          []byte                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"` // stored by another: show it fenced
-	WallMs        int64                  `protobuf:"varint,3,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`       // of the attempt whose note it is
+	Note          []byte                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`                    // 1 byte to 16 KiB; stored by another: show it fenced
+	WallMs        int64                  `protobuf:"varint,3,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"` // when that attempt last replaced it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -537,8 +537,8 @@ func (x *MovePointer) GetTo() []byte {
 type Pointer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"` // stored by another: show it fenced
-	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`   // 1 byte to 2 KiB; stored by another: show it fenced
+	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"` // this and wall_ms are of the last move
 	WallMs        int64                  `protobuf:"varint,4,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

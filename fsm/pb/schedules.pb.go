@@ -24,6 +24,7 @@ const (
 )
 
 // Schedule says when a trigger is due. It has either cron or every_ms.
+// In a stored one, paused is absent, and a cron always has its tz.
 type Schedule struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cron    string                 `protobuf:"bytes,1,opt,name=cron,proto3" json:"cron,omitempty"`                       // five fields as in a crontab, or a word such as @daily
@@ -105,14 +106,14 @@ func (x *Schedule) GetPaused() bool {
 // ScheduleProgress is how far a schedule has got.
 type ScheduleProgress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	MarkMs        int64                  `protobuf:"varint,1,opt,name=mark_ms,json=markMs,proto3" json:"mark_ms,omitempty"`                        // the due times up to here are dealt with
-	Posted        []*DueSpan             `protobuf:"bytes,2,rep,name=posted,proto3" json:"posted,omitempty"`                                       // in order; no time within them posts again, even if the mark is rewound
-	LastItem      string                 `protobuf:"bytes,3,opt,name=last_item,json=lastItem,proto3" json:"last_item,omitempty"`                   // the key of the newest item
+	MarkMs        int64                  `protobuf:"varint,1,opt,name=mark_ms,json=markMs,proto3" json:"mark_ms,omitempty"`                        // the due times up to here are dealt with; a new timing, a resume or a rewind moves it to the present
+	Posted        []*DueSpan             `protobuf:"bytes,2,rep,name=posted,proto3" json:"posted,omitempty"`                                       // at most 16, ascending and apart; no time within them posts again, even if the mark is rewound
+	LastItem      string                 `protobuf:"bytes,3,opt,name=last_item,json=lastItem,proto3" json:"last_item,omitempty"`                   // the key of the newest item; empty until the first
 	PausedBy      string                 `protobuf:"bytes,4,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`                   // request, fork or import; empty while it runs
-	NoRoom        bool                   `protobuf:"varint,5,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`                        // the item that is due did not fit
-	ChangedRev    uint64                 `protobuf:"varint,6,opt,name=changed_rev,json=changedRev,proto3" json:"changed_rev,omitempty"`            // of the commit that added it, changed it or posted its newest item
+	NoRoom        bool                   `protobuf:"varint,5,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`                        // the item that is due did not fit; cleared whenever mark_ms is set
+	ChangedRev    uint64                 `protobuf:"varint,6,opt,name=changed_rev,json=changedRev,proto3" json:"changed_rev,omitempty"`            // of the commit that added it, changed it or posted its newest item; a ScheduleDue must match it
 	LastPostedPos uint64                 `protobuf:"varint,7,opt,name=last_posted_pos,json=lastPostedPos,proto3" json:"last_posted_pos,omitempty"` // tells that item from a later one under its key (feature level 7)
-	SetRev        uint64                 `protobuf:"varint,8,opt,name=set_rev,json=setRev,proto3" json:"set_rev,omitempty"`                        // of the last TriggerAdd that changed it; its version comes from this (feature level 7)
+	SetRev        uint64                 `protobuf:"varint,8,opt,name=set_rev,json=setRev,proto3" json:"set_rev,omitempty"`                        // of the last TriggerAdd that changed it, or 0; its version comes from this (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -206,8 +207,8 @@ func (x *ScheduleProgress) GetSetRev() uint64 {
 // DueSpan includes both of its ends.
 type DueSpan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	FirstMs       int64                  `protobuf:"varint,1,opt,name=first_ms,json=firstMs,proto3" json:"first_ms,omitempty"`
-	LastMs        int64                  `protobuf:"varint,2,opt,name=last_ms,json=lastMs,proto3" json:"last_ms,omitempty"`
+	FirstMs       int64                  `protobuf:"varint,1,opt,name=first_ms,json=firstMs,proto3" json:"first_ms,omitempty"` // above 0, and above last_ms of the span before
+	LastMs        int64                  `protobuf:"varint,2,opt,name=last_ms,json=lastMs,proto3" json:"last_ms,omitempty"`    // at least first_ms
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -150,14 +150,14 @@ func (x *StepValue) GetValue() []byte {
 type JobStep struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Value         []byte                 `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
-	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"` // of the attempt that stored it
-	Author        string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`              // never empty, and unique within the item
+	Value         []byte                 `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`            // 1 byte to 1 MiB, because a step without a value is not stored
+	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"` // of the attempt that stored it; a follow-up that drops steps goes by this
+	Author        string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`          // the owner of that attempt's lease
 	WallMs        int64                  `protobuf:"varint,6,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	Rev           uint64                 `protobuf:"varint,7,opt,name=rev,proto3" json:"rev,omitempty"`                              // of the board then; a step takes none of its own
 	InputsRev     uint64                 `protobuf:"varint,8,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"` // at which that attempt got the results of its prerequisites
-	Pos           uint64                 `protobuf:"varint,9,opt,name=pos,proto3" json:"pos,omitempty"`                              // its place in the order of posting, which orders it among its job's waits (feature level 7)
+	Pos           uint64                 `protobuf:"varint,9,opt,name=pos,proto3" json:"pos,omitempty"`                              // its place in the order of posting, which orders it among its job's waits, or 0 (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

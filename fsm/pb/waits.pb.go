@@ -323,28 +323,28 @@ type JobWait struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Key                string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Name               string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Generation         uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"` // of the attempt that began it
-	Rev                uint64                 `protobuf:"varint,4,opt,name=rev,proto3" json:"rev,omitempty"`               // of the board then
-	WallMs             int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	ItemsSum           []byte                 `protobuf:"bytes,6,opt,name=items_sum,json=itemsSum,proto3" json:"items_sum,omitempty"`        // a hash of WaitFor.items
-	Patterns           []string               `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`                        // those among the items
-	OfChildren         uint32                 `protobuf:"varint,8,opt,name=of_children,json=ofChildren,proto3" json:"of_children,omitempty"` // one bit for each pattern that stands for children
+	Generation         uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`                   // of the attempt that began it, so above 0; a later attempt that resumes the wait leaves it
+	Rev                uint64                 `protobuf:"varint,4,opt,name=rev,proto3" json:"rev,omitempty"`                                 // of the board then
+	WallMs             int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`             // when it began; like generation, rev and began_pos, it never changes
+	ItemsSum           []byte                 `protobuf:"bytes,6,opt,name=items_sum,json=itemsSum,proto3" json:"items_sum,omitempty"`        // a hash of WaitFor.items, which tells another wait under the same name from this one
+	Patterns           []string               `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`                        // those among the items; at most 16, and none twice
+	OfChildren         uint32                 `protobuf:"varint,8,opt,name=of_children,json=ofChildren,proto3" json:"of_children,omitempty"` // bit i says that patterns[i] stands for children
 	Sleep              bool                   `protobuf:"varint,9,opt,name=sleep,proto3" json:"sleep,omitempty"`
-	Partial            bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`                     // the job has asked for partial results, and some are missing
-	UntilTMs           int64                  `protobuf:"varint,11,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // 0: it has no timeout
-	State              JobWait_State          `protobuf:"varint,12,opt,name=state,proto3,enum=raftboard.board.v1.JobWait_State" json:"state,omitempty"`
-	Round              uint32                 `protobuf:"varint,13,opt,name=round,proto3" json:"round,omitempty"`     // how often the board has looked for its items; the counts are of this round
-	Pending            uint64                 `protobuf:"varint,14,opt,name=pending,proto3" json:"pending,omitempty"` // once it is over: the items that had not ended by the timeout
-	Done               uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`
-	Failed             uint64                 `protobuf:"varint,16,opt,name=failed,proto3" json:"failed,omitempty"`
-	Doubtful           uint64                 `protobuf:"varint,32,opt,name=doubtful,proto3" json:"doubtful,omitempty"` // of the done ones
-	OverRev            uint64                 `protobuf:"varint,17,opt,name=over_rev,json=overRev,proto3" json:"over_rev,omitempty"`
-	Circle             []string               `protobuf:"bytes,18,rep,name=circle,proto3" json:"circle,omitempty"`                                                    // it was given up, because each of these items would wait for the next
+	Partial            bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`                                                 // the job has asked for partial results, and some are missing
+	UntilTMs           int64                  `protobuf:"varint,11,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`                             // the board time of its timeout, or 0 for none; it is cleared only when the wait begins anew
+	State              JobWait_State          `protobuf:"varint,12,opt,name=state,proto3,enum=raftboard.board.v1.JobWait_State" json:"state,omitempty"`               // gathering or waiting exactly while Lease.wait of the item names it, so an item has one such wait at most
+	Round              uint32                 `protobuf:"varint,13,opt,name=round,proto3" json:"round,omitempty"`                                                     // how often the board has looked for its items, from 1; each round begins with counts of 0
+	Pending            uint64                 `protobuf:"varint,14,opt,name=pending,proto3" json:"pending,omitempty"`                                                 // its Awaited of this round without a status; once it is over, the items that had not ended by then
+	Done               uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`                                                       // those with STATUS_DONE
+	Failed             uint64                 `protobuf:"varint,16,opt,name=failed,proto3" json:"failed,omitempty"`                                                   // those with any other status, where a pattern that has failed counts as one
+	Doubtful           uint64                 `protobuf:"varint,32,opt,name=doubtful,proto3" json:"doubtful,omitempty"`                                               // those of done whose Awaited is doubtful
+	OverRev            uint64                 `protobuf:"varint,17,opt,name=over_rev,json=overRev,proto3" json:"over_rev,omitempty"`                                  // at which it ended; 0 in every state but STATE_OVER
+	Circle             []string               `protobuf:"bytes,18,rep,name=circle,proto3" json:"circle,omitempty"`                                                    // it was given up, because each of these items would wait for the next; key and up to 15 more
 	BeganPos           uint64                 `protobuf:"varint,21,opt,name=began_pos,json=beganPos,proto3" json:"began_pos,omitempty"`                               // the next place in the order of posting when it began
-	AnsweredGeneration uint64                 `protobuf:"varint,22,opt,name=answered_generation,json=answeredGeneration,proto3" json:"answered_generation,omitempty"` // the newest attempt that got its answer
+	AnsweredGeneration uint64                 `protobuf:"varint,22,opt,name=answered_generation,json=answeredGeneration,proto3" json:"answered_generation,omitempty"` // the newest attempt that got its answer; 0 until one has, and again when the wait begins anew
 	// How often the job had gone on from failed waits when this one began. The record without a name has the present count.
 	TimesGoneOn uint64 `protobuf:"varint,24,opt,name=times_gone_on,json=timesGoneOn,proto3" json:"times_gone_on,omitempty"`
-	GoneOnAt    uint64 `protobuf:"varint,25,opt,name=gone_on_at,json=goneOnAt,proto3" json:"gone_on_at,omitempty"` // that count when the job went on from this wait's failure
+	GoneOnAt    uint64 `protobuf:"varint,25,opt,name=gone_on_at,json=goneOnAt,proto3" json:"gone_on_at,omitempty"` // that count when the job went on from this wait's failure; 0: it has not
 	// Such a wait, or one with partial results, begins anew only once both of these hold, in either order.
 	Mended     bool `protobuf:"varint,27,opt,name=mended,proto3" json:"mended,omitempty"`                           // an item that it lacks was retried or answered, or was done while the job was parked
 	JobRetried bool `protobuf:"varint,28,opt,name=job_retried,json=jobRetried,proto3" json:"job_retried,omitempty"` // its own item was retried, and the job has not got the answer since
@@ -358,14 +358,14 @@ type JobWait struct {
 	AnsweredPos uint64 `protobuf:"varint,33,opt,name=answered_pos,json=answeredPos,proto3" json:"answered_pos,omitempty"` // the place in the order of posting at which the job first got the answer
 	Outdated    bool   `protobuf:"varint,34,opt,name=outdated,proto3" json:"outdated,omitempty"`                          // the job has got a result from it that was withdrawn since
 	// In the record without a name.
-	WorkPos           uint64   `protobuf:"varint,35,opt,name=work_pos,json=workPos,proto3" json:"work_pos,omitempty"`         // the answered_pos of the newest answer after which the job has stored a step or posted a child
-	OutdatedBy        string   `protobuf:"bytes,36,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"` // an item whose result has made a wait outdated
-	Redo              bool     `protobuf:"varint,37,opt,name=redo,proto3" json:"redo,omitempty"`                              // somebody has asked that the job go back to its first outdated wait
-	Retired           bool     `protobuf:"varint,38,opt,name=retired,proto3" json:"retired,omitempty"`                        // the job is done, and keeps its steps and waits only in case it is redone
-	Spoiled           bool     `protobuf:"varint,39,opt,name=spoiled,proto3" json:"spoiled,omitempty"`                        // it cannot go on from its steps, because they may rest on an invalidated record
-	Lost              bool     `protobuf:"varint,40,opt,name=lost,proto3" json:"lost,omitempty"`                              // it is done, and an item that it had waited for was removed, so its steps are gone
-	Forgotten         []string `protobuf:"bytes,41,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                     // the first few steps that it has forgotten when it last went back
-	ForgottenCount    uint64   `protobuf:"varint,42,opt,name=forgotten_count,json=forgottenCount,proto3" json:"forgotten_count,omitempty"`
+	WorkPos           uint64   `protobuf:"varint,35,opt,name=work_pos,json=workPos,proto3" json:"work_pos,omitempty"`                                 // the answered_pos of the newest answer after which the job has stored a step or posted a child
+	OutdatedBy        string   `protobuf:"bytes,36,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"`                         // an item whose result has made a wait outdated
+	Redo              bool     `protobuf:"varint,37,opt,name=redo,proto3" json:"redo,omitempty"`                                                      // somebody has asked that the job go back to its first outdated wait
+	Retired           bool     `protobuf:"varint,38,opt,name=retired,proto3" json:"retired,omitempty"`                                                // the job is done, and keeps its steps and waits only in case it is redone
+	Spoiled           bool     `protobuf:"varint,39,opt,name=spoiled,proto3" json:"spoiled,omitempty"`                                                // it cannot go on from its steps, because they may rest on an invalidated record
+	Lost              bool     `protobuf:"varint,40,opt,name=lost,proto3" json:"lost,omitempty"`                                                      // it is done, and an item that it had waited for was removed, so its steps are gone
+	Forgotten         []string `protobuf:"bytes,41,rep,name=forgotten,proto3" json:"forgotten,omitempty"`                                             // up to 8 of the steps that it has forgotten when it last went back
+	ForgottenCount    uint64   `protobuf:"varint,42,opt,name=forgotten_count,json=forgottenCount,proto3" json:"forgotten_count,omitempty"`            // how many those were in all, so at least the length of forgotten
 	InputWithdrawnRev uint64   `protobuf:"varint,44,opt,name=input_withdrawn_rev,json=inputWithdrawnRev,proto3" json:"input_withdrawn_rev,omitempty"` // at which an input of a job with children was withdrawn, so that all its work is outdated
 	HasOlderChild     bool     `protobuf:"varint,45,opt,name=has_older_child,json=hasOlderChild,proto3" json:"has_older_child,omitempty"`             // since an answer, it has made an item its child that was posted before that answer
 	Any               bool     `protobuf:"varint,43,opt,name=any,proto3" json:"any,omitempty"`                                                        // as in WaitFor
@@ -709,27 +709,27 @@ type Awaited struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // the item that waits
 	Name       string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Item       string                 `protobuf:"bytes,3,opt,name=item,proto3" json:"item,omitempty"`              // or a pattern, if that is missing or removed
-	Generation uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"` // as in JobWait
-	Rev        uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`
-	Round      uint32                 `protobuf:"varint,6,opt,name=round,proto3" json:"round,omitempty"`
-	Status     Awaited_Status         `protobuf:"varint,7,opt,name=status,proto3,enum=raftboard.board.v1.Awaited_Status" json:"status,omitempty"`
-	Assignee   string                 `protobuf:"bytes,8,opt,name=assignee,proto3" json:"assignee,omitempty"`                     // for whom the item was first posted
-	By         string                 `protobuf:"bytes,9,opt,name=by,proto3" json:"by,omitempty"`                                 // who completed it
-	ResultRef  string                 `protobuf:"bytes,10,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // the board keeps these two versions
+	Item       string                 `protobuf:"bytes,3,opt,name=item,proto3" json:"item,omitempty"`                                             // or a pattern, if that is missing or removed
+	Generation uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`                                // that of its JobWait; in a mark, of the attempt that made the item a child
+	Rev        uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`                                              // at which the record was made; a change of the item leaves it
+	Round      uint32                 `protobuf:"varint,6,opt,name=round,proto3" json:"round,omitempty"`                                          // the JobWait counts this record only while its own round is the same; 0 in a mark
+	Status     Awaited_Status         `protobuf:"varint,7,opt,name=status,proto3,enum=raftboard.board.v1.Awaited_Status" json:"status,omitempty"` // a mark has none
+	Assignee   string                 `protobuf:"bytes,8,opt,name=assignee,proto3" json:"assignee,omitempty"`                                     // for whom the item was first posted
+	By         string                 `protobuf:"bytes,9,opt,name=by,proto3" json:"by,omitempty"`                                                 // who completed it; set only with STATUS_DONE and STATUS_WRONG_PERSON
+	ResultRef  string                 `protobuf:"bytes,10,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"`                 // these two are set only with STATUS_DONE; the board keeps both versions until the record is retired
 	InputRef   string                 `protobuf:"bytes,11,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`
-	Reason     string                 `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`      // stored by another: show it fenced
+	Reason     string                 `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`      // only with STATUS_PARKED and STATUS_CANCELLED; stored by another: show it fenced
 	Doubtful   bool                   `protobuf:"varint,16,opt,name=doubtful,proto3" json:"doubtful,omitempty"` // the result has a warning about the inputs, steps or waits of its own job
 	// In the mark of a child.
 	InputSum           []byte `protobuf:"bytes,13,opt,name=input_sum,json=inputSum,proto3" json:"input_sum,omitempty"`                                // a hash of what was posted
-	RepeatedGeneration uint64 `protobuf:"varint,14,opt,name=repeated_generation,json=repeatedGeneration,proto3" json:"repeated_generation,omitempty"` // the newest attempt that has posted it again
+	RepeatedGeneration uint64 `protobuf:"varint,14,opt,name=repeated_generation,json=repeatedGeneration,proto3" json:"repeated_generation,omitempty"` // the newest attempt that has posted it again, or 0
 	Step               string `protobuf:"bytes,15,opt,name=step,proto3" json:"step,omitempty"`                                                        // of its newest post, as in RepeatChildren
 	PaidBytes          uint64 `protobuf:"varint,17,opt,name=paid_bytes,json=paidBytes,proto3" json:"paid_bytes,omitempty"`                            // feature level 7: it counts for at least this, so that its result needs no more room
 	// Feature level 7.
 	Pos           uint64 `protobuf:"varint,18,opt,name=pos,proto3" json:"pos,omitempty"`                              // of a mark: its place in the order of posting
 	Retired       bool   `protobuf:"varint,19,opt,name=retired,proto3" json:"retired,omitempty"`                      // its job is done, so it keeps no item and no version
 	Withdrawn     bool   `protobuf:"varint,20,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                  // the result no longer stands, and the job has been told or has withdrawn it itself
-	Expected      bool   `protobuf:"varint,21,opt,name=expected,proto3" json:"expected,omitempty"`                    // the key is no item yet, and the wait awaits it all the same
+	Expected      bool   `protobuf:"varint,21,opt,name=expected,proto3" json:"expected,omitempty"`                    // the key is no item yet, and the wait awaits it all the same; the record then has no status
 	DoneRev       uint64 `protobuf:"varint,22,opt,name=done_rev,json=doneRev,proto3" json:"done_rev,omitempty"`       // in a wait for any of its items: at which this one was done
 	ReachedMs     int64  `protobuf:"varint,23,opt,name=reached_ms,json=reachedMs,proto3" json:"reached_ms,omitempty"` // of a mark: how long the newest attempt that has posted it took to get there
 	unknownFields protoimpl.UnknownFields
@@ -930,8 +930,8 @@ func (x *Awaited) GetReachedMs() int64 {
 // AskedKeys is one block of a Bloom filter of the keys whose question has been removed (feature level 7).
 type AskedKeys struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Block         uint32                 `protobuf:"varint,1,opt,name=block,proto3" json:"block,omitempty"`
-	Bits          []byte                 `protobuf:"bytes,2,opt,name=bits,proto3" json:"bits,omitempty"`
+	Block         uint32                 `protobuf:"varint,1,opt,name=block,proto3" json:"block,omitempty"` // below 256; all bits of one key lie in one block
+	Bits          []byte                 `protobuf:"bytes,2,opt,name=bits,proto3" json:"bits,omitempty"`    // always 512 bytes; a bit is never cleared
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
