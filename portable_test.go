@@ -4,17 +4,14 @@ package raftboard_test
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -29,10 +26,8 @@ func TestEverythingTypeChecksOnOtherPlatforms(t *testing.T) {
 	for _, target := range []string{"darwin-arm64", "windows-amd64", "linux-arm64"} {
 		t.Run(target, func(t *testing.T) {
 			system, arch, _ := strings.Cut(target, "-")
-			c := typeChecker{fset: fset, parsed: parsed, sizes: types.SizesFor("gc", arch), checked: map[string]*checkedPackage{}}
-			for _, tag := range []string{"", "medium", "long"} {
-				t.Run(cmp.Or(tag, "default"), func(t *testing.T) { c.checkAll(t, listPackages(t, system, arch, tag)) })
-			}
+			c := typeChecker{fset: fset, parsed: parsed, sizes: types.SizesFor("gc", arch), checked: map[string]*types.Package{}}
+			c.checkAll(t, listPackages(t, system, arch))
 		})
 	}
 }
@@ -45,9 +40,9 @@ type listedPackage struct {
 	Error                         *struct{ Err string }
 }
 
-// listPackages puts each package after those that it imports.
-func listPackages(t *testing.T, system, arch, tag string) (packages []listedPackage) {
-	list := exec.CommandContext(t.Context(), "go", "list", "-e", "-deps", "-test", "-tags="+tag,
+// listPackages puts each package after those that it imports. The tag long includes the tests without a tag and those with medium.
+func listPackages(t *testing.T, system, arch string) (packages []listedPackage) {
+	list := exec.CommandContext(t.Context(), "go", "list", "-e", "-deps", "-test", "-tags=long",
 		"-json=ImportPath,Dir,ForTest,GoFiles,TestGoFiles,Imports,ImportMap,Error", "./...")
 	list.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0")
 	list.Stderr = t.Output()
@@ -83,18 +78,12 @@ func (p listedPackage) needsBodies() bool {
 	return within(p.ImportPath, module) && len(p.TestGoFiles) == 0
 }
 
-// typeChecker checks the packages of one platform. It repeats only those that a build tag changes.
+// typeChecker checks the packages of one platform.
 type typeChecker struct {
 	fset    *token.FileSet
 	parsed  map[string]*ast.File
 	sizes   types.Sizes
-	checked map[string]*checkedPackage
-}
-
-type checkedPackage struct {
-	types   *types.Package
-	files   []string
-	imports importedPackages
+	checked map[string]*types.Package
 }
 
 type importedPackages map[string]*types.Package
@@ -102,7 +91,7 @@ type importedPackages map[string]*types.Package
 func (i importedPackages) Import(path string) (*types.Package, error) { return i[path], nil }
 
 func (c typeChecker) checkAll(t *testing.T, packages []listedPackage) {
-	c.checked["unsafe"] = &checkedPackage{types: types.Unsafe}
+	c.checked["unsafe"] = types.Unsafe
 	for _, p := range packages {
 		if p.ImportPath != "unsafe" {
 			c.check(t, p)
@@ -116,13 +105,10 @@ func (c typeChecker) checkAll(t *testing.T, packages []listedPackage) {
 func (c typeChecker) check(t *testing.T, p listedPackage) {
 	imports := importedPackages{}
 	for _, path := range p.Imports {
-		imports[path] = c.checked[path].types
+		imports[path] = c.checked[path]
 	}
 	for written, path := range p.ImportMap {
-		imports[written] = c.checked[path].types
-	}
-	if before := c.checked[p.ImportPath]; before != nil && slices.Equal(before.files, p.GoFiles) && maps.Equal(before.imports, imports) {
-		return
+		imports[written] = c.checked[path]
 	}
 	var files []*ast.File
 	for _, name := range p.GoFiles {
@@ -130,7 +116,7 @@ func (c typeChecker) check(t *testing.T, p listedPackage) {
 	}
 	config := types.Config{Importer: imports, Sizes: c.sizes, IgnoreFuncBodies: !p.needsBodies(), Error: func(err error) { t.Error(err) }}
 	result, _ := config.Check(p.path(), c.fset, files, nil) // config.Error has had every error
-	c.checked[p.ImportPath] = &checkedPackage{types: result, files: p.GoFiles, imports: imports}
+	c.checked[p.ImportPath] = result
 }
 
 func (c typeChecker) parse(t *testing.T, path string) *ast.File {

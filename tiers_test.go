@@ -15,10 +15,10 @@ import (
 	"raftboard/internal/testing/needs"
 )
 
-// stepsOfTiers returns the code of each step of .ci/run that full reaches. The gate is one of them.
+// stepsOfTiers returns the code of each step of .ci/run that full or release reaches. The gate is one of them.
 func stepsOfTiers(t *testing.T) map[string]string {
 	script, reached := readPage(t, ".ci/run"), map[string]string{}
-	for names := []string{"full"}; len(names) > 0; names = names[1:] {
+	for names := []string{"full", "release"}; len(names) > 0; names = names[1:] {
 		code := captures(`(?ms)^step_`+names[0]+`\(\)[^\n]*(.*?)^}`, script)
 		if len(code) != 1 {
 			t.Fatalf(".ci/run defines the step %s %d times", names[0], len(code))
@@ -40,29 +40,35 @@ func TestEveryStepBelongsToAPart(t *testing.T) {
 	}
 }
 
-func TestFullIsMadeOfPartsThatRunEachNight(t *testing.T) {
+func TestEachPartHasAJobInAWorkflow(t *testing.T) {
 	steps, manual := stepsOfTiers(t), readPage(t, "docs/testing.md")
-	parts := slices.DeleteFunc(strings.Fields(steps["full"]), func(word string) bool { return word == "run" })
-	for _, part := range parts {
-		if part != "gate" && !strings.HasPrefix(part, "full-") {
-			t.Errorf("step_full has %q, which is no part: move it into one", part)
+	for tier, workflow := range map[string]string{"full": "nightly.yml", "release": "packages.yml"} {
+		parts := slices.DeleteFunc(strings.Fields(steps[tier]), func(word string) bool { return word == "run" || word == "gate" })
+		for _, part := range parts {
+			if !strings.HasPrefix(part, tier+"-") {
+				t.Errorf("step_%s has %q, which is no part: move it into one", tier, part)
+			}
 		}
-		if !strings.Contains(manual, "\n| `"+part+"` |") {
-			t.Errorf("add the part %s to the table in docs/testing.md", part)
+		parts = slices.Insert(parts, 0, "gate")
+		for _, part := range parts {
+			if !strings.Contains(manual, "\n| `"+part+"` |") {
+				t.Errorf("add the part %s to the table in docs/testing.md", part)
+			}
+			if strings.LastIndex(steps[part], "start_beside") > strings.LastIndex(steps[part], "report_beside all") {
+				t.Errorf("the part %s would pass before its background steps end: add report_beside all", part)
+			}
 		}
-		if strings.LastIndex(steps[part], "start_beside") > strings.LastIndex(steps[part], "report_beside all") {
-			t.Errorf("the part %s would pass before its background steps end: add report_beside all", part)
+		if jobs := captures(`(?m)^ +- ([a-z0-9-]+)$`, readPage(t, ".github/workflows/"+workflow)); !slices.Equal(jobs, parts) {
+			t.Errorf("%s runs %v, but %s needs %v", workflow, jobs, tier, parts)
 		}
-	}
-	if jobs := captures(`(?m)^ +- ([a-z0-9-]+)$`, readPage(t, ".github/workflows/nightly.yml")); !slices.Equal(jobs, parts) {
-		t.Errorf("the nightly workflow runs %v, but the parts of full are %v", jobs, parts)
 	}
 }
 
 // The tests below count all that a script can run, so the steps must ask for all of it.
 func TestTheTiersCallEachSuiteWithoutAFilter(t *testing.T) {
 	steps := strings.Join(slices.Collect(maps.Values(stepsOfTiers(t))), "")
-	for _, call := range []string{"-tags medium ./cmd/raftboard", "python.sh test", "ui.sh test", "deploy.sh test", "hosts.sh test",
+	for _, call := range []string{"-tags medium ./cmd/raftboard", "python.sh test", "typescript.sh test", "workers.sh",
+		"ui.sh test", "deploy.sh test", "hosts.sh test",
 		"compat.sh fixtures", "compat.sh logs", "compat.sh test", "compat.sh manual", "python.sh models"} {
 		if !regexp.MustCompile(regexp.QuoteMeta(call) + `( -vet=off)?(['"\n]| #)`).MatchString(steps) {
 			t.Errorf("no step of .ci/run has %q without a filter", call)
@@ -138,7 +144,7 @@ func (c goTest) builds(t *testing.T, s *source) bool {
 // codeOfTiers joins the steps and the scripts that they call.
 func codeOfTiers(t *testing.T) (code string) {
 	for name, step := range stepsOfTiers(t) {
-		if !slices.Contains([]string{"seeds", "s3", "readme", "mac-like"}, name) { // these repeat tests under other conditions
+		if !slices.Contains([]string{"commands-short", "seeds", "s3", "readme", "mac-like"}, name) { // these repeat tests under other conditions
 			code += step
 		}
 	}

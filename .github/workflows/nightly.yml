@@ -15,6 +15,7 @@ jobs:
       matrix:
         part:
           - gate
+          - full-commands
           - full-clients
           - full-logs
           - full-releases
@@ -22,15 +23,10 @@ jobs:
           - full-planted
           - full-long
           - full-deploy
-          - full-room
           - full-race
           - full-race-virtual
           - full-seeds
           - full-fuzz
-          - full-windows
-          - full-windows-clients
-          - full-arm
-          - full-mac
     uses: ./.github/workflows/gate.yml
     with:
       part: ${{ matrix.part }}

@@ -8,11 +8,23 @@ permissions:
   contents: read
 
 jobs:
-  gate:
+  checks:
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+          - gate
+          - release-room
+          - release-windows
+          - release-windows-clients
+          - release-arm
+          - release-mac
     uses: ./.github/workflows/gate.yml
+    with:
+      part: ${{ matrix.part }}
 
   packages:
-    needs: gate
+    needs: checks
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:

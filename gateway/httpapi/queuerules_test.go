@@ -22,15 +22,15 @@ func TestABudgetForgetsItsSumOnlyWhenAsked(t *testing.T) {
 		set(`"budget":"usd=30"`, `{"spent":0}`)
 		c.spend("claims/a", `{"USD":25}`)
 		set(`"budget":"usd=none,USD=20"`, `{"text":"usd=20","spent":25,"stops":true,"unreported":0}`)
-		set(`"budget":"usd=none,usd=20/d"`, `{"text":"usd=20/d","spent":25}`)
+		set(`"budget":"usd=none,usd=20/h"`, `{"text":"usd=20/h","spent":25}`)
 		for _, text := range []string{"", "usd=20", "usd/often"} {
 			c.call(400, "POST /queues", `{"pattern":"claims/*","reset":"`+text+`"}`).want(`{"field":"reset","message":"~like usd or usd/d"}`)
 		}
 		c.call(404, "POST /queues", `{"pattern":"claims/*","reset":"usd"}`).want(`{"hint":"~with its window"}`)
-		set(`"reset":"usd/d"`, `{"spent":0}`, "Idempotency-Key: reset")
+		set(`"reset":"usd/h"`, `{"spent":0}`, "Idempotency-Key: reset")
 		c.spend("claims/b", `{"usd":3}`)
-		set(`"reset":"usd/d"`, `{"spent":3}`, "Idempotency-Key: reset")
-		time.Sleep(24 * time.Hour)
+		set(`"reset":"usd/h"`, `{"spent":3}`, "Idempotency-Key: reset")
+		time.Sleep(time.Hour)
 		c.call(200, "GET /queues", "").want(`{"rules":[{"budgets":[{"spent":0}]}]}`)
 	})
 }
