@@ -2,6 +2,7 @@ package raftboard_test
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -107,6 +108,18 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 			case path == "sync" && s.path != "fsm/fsm.go" && s.path != "fsm/feed.go":
 				t.Errorf("%s imports sync: nothing that applies may wait", s.path)
 			}
+		}
+	}
+}
+
+// The choice of a failure's line changes without a feature level, so a rule that used it would replay differently.
+func TestOnlyReadsChooseTheLineOfAFailure(t *testing.T) {
+	choice := regexp.MustCompile(`attemptinfo\.(ReasonLine|ReasonTemplate|JoinReason|NamedError)\b`)
+	for _, s := range sources(t) {
+		isRead := s.dir == "fsm/insight" || strings.HasPrefix(s.path, "fsm/board/why")
+		isRule := within(s.dir, "fsm") && !s.test && !isRead
+		if use := choice.FindString(s.text); isRule && use != "" {
+			t.Errorf("%s uses %s, which is only for reads and workers", s.path, use)
 		}
 	}
 }

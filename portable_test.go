@@ -41,6 +41,7 @@ type listedPackage struct {
 }
 
 // listPackages puts each package after those that it imports. The tag long includes the tests without a tag and those with medium.
+// It leaves out only script_sample_test.go, which is one constant.
 func listPackages(t *testing.T, system, arch string) (packages []listedPackage) {
 	list := exec.CommandContext(t.Context(), "go", "list", "-e", "-deps", "-test", "-tags=long",
 		"-json=ImportPath,Dir,ForTest,GoFiles,TestGoFiles,Imports,ImportMap,Error", "./...")

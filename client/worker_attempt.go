@@ -71,7 +71,7 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	key := stringFrom(ctx, identityKey)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
 		// The board remembers a refusal too, so the command that follows needs another idempotency key. The new key comes from
-		// subkey.Branch, because FinishBatch uses the keys of keynames.NextSubkey. If the key itself was refused as reused, it stays, so
+		// keynames.BranchSubkey, because FinishBatch uses the keys of keynames.NextSubkey. If the key itself was refused as reused, it stays, so
 		// that the next command is refused too: the item must not be failed for the caller's mistake.
 		if key != "" && !errors.Is(refused, ErrRequestIDReused) {
 			key = keynames.BranchSubkey(key, "refused")

@@ -6,8 +6,8 @@ import "raftboard/fsm/state"
 
 // Rules that ended with level 5.
 
-// batchesPutOffRetention tells whether a work batch has no commit for retention after each part of its steps.
-func batchesPutOffRetention(s *state.State) bool { return !s.AtLevel(state.Level5) }
+// batchesSkipFinalRetention tells whether a work batch has no commit for retention after each part of its steps.
+func batchesSkipFinalRetention(s *state.State) bool { return !s.AtLevel(state.Level5) }
 
 // Rules that ended with level 4.
 

@@ -33,7 +33,7 @@ func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result,
 				i += m.commitSteps(c.Loop, part[i:], answers[i:])
 			}
 		})
-		if !batchesPutOffRetention(m.state) {
+		if !batchesSkipFinalRetention(m.state) {
 			m.retain(c.Board)
 		}
 		if m.heard() { // somebody reads the answers of this entry

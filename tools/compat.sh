@@ -3,7 +3,7 @@
 #   tools/compat.sh fixtures        the stored data, backups and long logs of each release, and the protocol; it builds no release
 #   tools/compat.sh manual [FLAGS]  the programs of the newest release's manual, on this tree
 #   tools/compat.sh upgrade [FLAGS] a rolling upgrade from the newest release, and the way back, under its workers
-#   tools/compat.sh test [FLAGS]    the upgrade of each release's clusters, and its backups
+#   tools/compat.sh test [FLAGS]    the upgrade of each release's clusters and backups, and all that upgrade runs
 #   tools/compat.sh logs [FLAGS]    the replay of all logs that a release records, of which the stored ones are a sample
 #   tools/compat.sh store [PARTS]   makes the fixtures of $RELEASE, or only these parts of them: logs, data
 #   tools/compat.sh speed [FLAGS]   measures raftboard bench of both versions in turn, or at once with TOGETHER=1, $ROUNDS times; FLAGS go to bench

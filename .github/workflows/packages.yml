@@ -14,11 +14,20 @@ jobs:
       matrix:
         part:
           - gate
-          - release-room
           - release-windows
           - release-windows-clients
           - release-arm
           - release-mac
+    uses: ./.github/workflows/gate.yml
+    with:
+      part: ${{ matrix.part }}
+
+  # It needs 35 GB of disk, which a runner may lack, so the packages do not wait for it.
+  room:
+    strategy:
+      matrix:
+        part:
+          - release-room
     uses: ./.github/workflows/gate.yml
     with:
       part: ${{ matrix.part }}

@@ -1,4 +1,4 @@
-//go:build medium
+//go:build medium || long
 
 package main
 

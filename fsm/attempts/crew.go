@@ -225,7 +225,7 @@ func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) i
 	failedItems, healthyTMs := c.signsOfOutage(l.Key, hasFailed)
 	first := firstFailure(l, healthyTMs)
 	if first == nil {
-		return 0 // some job has succeeded since the item failed
+		return 0 // no job has failed the item since the last successful one began
 	}
 
 	var waitMs int64

@@ -328,7 +328,7 @@ type Retries struct {
 	WorkerHash      uint64 `protobuf:"varint,5,opt,name=worker_hash,json=workerHash,proto3" json:"worker_hash,omitempty"`   // of that worker's name
 	Slot            uint32 `protobuf:"varint,6,opt,name=slot,proto3" json:"slot,omitempty"`
 	NeedsSecondSlot bool   `protobuf:"varint,7,opt,name=needs_second_slot,json=needsSecondSlot,proto3" json:"needs_second_slot,omitempty"` // its attempts and pauses are used up, and a failure on another slot parks it
-	PauseMs         int64  `protobuf:"varint,8,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`                           // after its last failure; at least a second, or 0 if that failure has used up its retries
+	PauseMs         int64  `protobuf:"varint,8,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`                           // after its last failure; 0 if that failure has used up its retries
 	HandedOver      bool   `protobuf:"varint,9,opt,name=handed_over,json=handedOver,proto3" json:"handed_over,omitempty"`                  // that was on a slot which has never succeeded, so another tries it before a long pause
 	// Failed attempts for which no claim, namespace or retry_for_ms set a limit; the third parks it (feature level 7).
 	FailuresWithoutLimit uint32 `protobuf:"varint,10,opt,name=failures_without_limit,json=failuresWithoutLimit,proto3" json:"failures_without_limit,omitempty"`
@@ -800,12 +800,12 @@ type AttemptLog struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Key              string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Generation       uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Number           uint32                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`                                          // from 1, among the attempts that count against the item's limit; 0: refunded or not known
+	Number           uint32                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`                                          // from 1, as it counted against the item's limit, also after a refund; 0: not known, or refunded before the log was made
 	Process          *Process               `protobuf:"bytes,4,opt,name=process,proto3" json:"process,omitempty"`                                         // of its loop when the log was made; absent if that had none, or was gone
 	BeganWallMs      int64                  `protobuf:"varint,5,opt,name=began_wall_ms,json=beganWallMs,proto3" json:"began_wall_ms,omitempty"`           // of its grant; 0 if the item had been granted again before the log was made
 	WallMs           int64                  `protobuf:"varint,6,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`                            // of its last change
 	Ended            bool                   `protobuf:"varint,7,opt,name=ended,proto3" json:"ended,omitempty"`                                            // its lease is over; it is never cleared, but reports may still come
-	RetryTMs         int64                  `protobuf:"varint,8,opt,name=retry_t_ms,json=retryTMs,proto3" json:"retry_t_ms,omitempty"`                    // if it failed: the board time from which the item could be claimed again; else 0
+	RetryTMs         int64                  `protobuf:"varint,8,opt,name=retry_t_ms,json=retryTMs,proto3" json:"retry_t_ms,omitempty"`                    // if the failure may be the worker's fault: the board time at which the pause that it asked for ends; else 0
 	Output           []*Output              `protobuf:"bytes,9,rep,name=output,proto3" json:"output,omitempty"`                                           // the end of each stream, in at most 128 pieces; those of one stream ascend and do not overlap
 	StdoutBytes      uint64                 `protobuf:"varint,10,opt,name=stdout_bytes,json=stdoutBytes,proto3" json:"stdout_bytes,omitempty"`            // printed in all, so no piece of that stream ends beyond it; it only rises
 	StderrBytes      uint64                 `protobuf:"varint,11,opt,name=stderr_bytes,json=stderrBytes,proto3" json:"stderr_bytes,omitempty"`            // likewise

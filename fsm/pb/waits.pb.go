@@ -344,7 +344,7 @@ type JobWait struct {
 	AnsweredGeneration uint64                 `protobuf:"varint,22,opt,name=answered_generation,json=answeredGeneration,proto3" json:"answered_generation,omitempty"` // the newest attempt that got its answer; 0 until one has, and again when the wait begins anew
 	// How often the job had gone on from failed waits when this one began. The record without a name has the present count.
 	TimesGoneOn uint64 `protobuf:"varint,24,opt,name=times_gone_on,json=timesGoneOn,proto3" json:"times_gone_on,omitempty"`
-	GoneOnAt    uint64 `protobuf:"varint,25,opt,name=gone_on_at,json=goneOnAt,proto3" json:"gone_on_at,omitempty"` // that count when the job went on from this wait's failure; 0: it has not
+	GoneOnAt    uint64 `protobuf:"varint,25,opt,name=gone_on_at,json=goneOnAt,proto3" json:"gone_on_at,omitempty"` // that count when the job went on from this wait's failure; 0: it has not, or that no longer counts (see GiveUpAt)
 	// Such a wait, or one with partial results, begins anew only once both of these hold, in either order.
 	Mended     bool `protobuf:"varint,27,opt,name=mended,proto3" json:"mended,omitempty"`                           // an item that it lacks was retried or answered, or was done while the job was parked
 	JobRetried bool `protobuf:"varint,28,opt,name=job_retried,json=jobRetried,proto3" json:"job_retried,omitempty"` // its own item was retried, and the job has not got the answer since

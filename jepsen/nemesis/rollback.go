@@ -10,8 +10,8 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// copier is a Target that can copy a node's data, as a snapshot of its machine does.
-type copier interface {
+// Copier is a Target that can copy a node's data, as a snapshot of its machine does.
+type Copier interface {
 	// CopyData copies what a node that is down has stored. putBack replaces that node's data with the copy, while
 	// the node is down. It may be called several times.
 	CopyData(node int) (putBack func() error, err error)
@@ -78,7 +78,7 @@ func (c *oldCopy) missWrites(ctx context.Context, length time.Duration) error {
 }
 
 func (c *oldCopy) killAndCopy(node int) error {
-	copier, can := c.Target.(copier)
+	copier, can := c.Target.(Copier)
 	if !can {
 		return ErrUnsupported
 	}

@@ -47,7 +47,7 @@ func WithPostingJob(ctx context.Context, job *PostingJob) context.Context {
 	return context.WithValue(ctx, jobKey{}, job)
 }
 
-// PostingJobIn returns what WithJob was given, or nil.
+// PostingJobIn returns what WithPostingJob was given, or nil.
 func PostingJobIn(ctx context.Context) *PostingJob {
 	job, _ := ctx.Value(jobKey{}).(*PostingJob)
 	return job

@@ -44,7 +44,7 @@ type workDisplay struct {
 	postponed  *rate.Limiter // limits the lines about postponements and waits, which may go on all night
 
 	folder *repeatFolder // folds repeated failures; nil if every attempt is shown. It prints, so do not hold mu when calling it
-	jobs   sync.Map      // the *repeats.Job of each running attempt, by attemptID
+	jobs   sync.Map      // the *foldedJob of each running attempt, by attemptID
 
 	mu        sync.Mutex
 	latest    client.WorkProgress
