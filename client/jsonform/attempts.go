@@ -17,8 +17,8 @@ func Sums(counts []*boardpb.Count) (o Object) {
 	return o
 }
 
-// Process says where the process that owns a loop (a session on the board) runs. It is nil for nil.
-func Process(p *boardpb.Process) Object {
+// processObject says where the process that owns a loop (a session on the board) runs. It is nil for nil.
+func processObject(p *boardpb.Process) Object {
 	if p == nil {
 		return nil
 	}
@@ -33,7 +33,7 @@ func Process(p *boardpb.Process) Object {
 }
 
 func processRow(row *wirepb.ProcessRow) Object {
-	o := Obj("process", Process(row.Process), "failures", row.Failures, "backing_off", row.BackingOff)
+	o := Obj("process", processObject(row.Process), "failures", row.Failures, "backing_off", row.BackingOff)
 	o.AddSet("probe_in_ms", row.ProbeInMs)
 	o.AddSet("rides_out_ms", row.RidesOutMs)
 	var slots []uint64
@@ -59,7 +59,7 @@ func attempt(row *wirepb.AttemptRow) Object {
 	o := Obj("key", row.Key, "generation", row.Generation)
 	o.AddSet("attempt", row.Attempt)
 	o.Add("worker", row.Worker)
-	o.AddSet("process", Process(row.Process))
+	o.AddSet("process", processObject(row.Process))
 	o.AddSet("began_wall_ms", row.BeganWallMs)
 	o.Add("ran_ms", row.RanMs)
 	if row.EndedBy != boardpb.EndedBy_ENDED_BY_UNSPECIFIED {

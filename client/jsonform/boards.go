@@ -9,11 +9,11 @@ import (
 
 // Boards lists boards.
 func Boards(rows []*wirepb.BoardRow) Object {
-	return Obj("boards", Each(rows, Board))
+	return Obj("boards", Each(rows, boardObject))
 }
 
-// Board is one row of a list of boards.
-func Board(b *wirepb.BoardRow) Object {
+// boardObject is one row of a list of boards.
+func boardObject(b *wirepb.BoardRow) Object {
 	o := Obj("board", b.GetName(), "rev", b.GetRev(), "keys", b.GetKeys(), "bytes", b.GetLiveBytes(), "oldest_rev", b.GetOldestRev())
 	o.AddSet("oldest_why", b.GetOldestWhy())
 	o.AddSet("incarnation", b.GetIncarnation())
@@ -34,7 +34,7 @@ func Description(board string, answer *wirepb.DescribeAnswer) Object {
 	o.AddSet("created_at", Time(h.GetCreatedWallMs()))
 	o.AddSet("digest", fmt.Sprintf("%x", answer.GetDigest()))
 	if room := answer.GetRoom(); room != nil {
-		o.Add("room", Room(room))
+		o.Add("room", roomObject(room))
 		if room.DiskBytes != nil {
 			o.Add("disk_room", diskRoom(room))
 		}

@@ -19,7 +19,7 @@ func Status(s *wirepb.StatusResponse) Object {
 		nodes = append(nodes, o)
 	}
 	for _, b := range s.GetBoards() {
-		boards = append(boards, Board(b))
+		boards = append(boards, boardObject(b))
 	}
 	for _, l := range s.GetCluster().GetLeaderships() {
 		terms = append(terms, Obj("term", l.GetTerm(), "node_id", l.GetNodeId(), "time", Time(l.GetWallMs()),

@@ -77,7 +77,7 @@ func Watched(e *boardpb.Event, entry *boardpb.Entry, mark *boardpb.Mark, withVal
 		AddMark(&o, mark)
 		return o
 	}
-	o := Event(e)
+	o := eventObject(e)
 	if withValue && entry != nil {
 		o.Add("value", Raw(entry.GetValue()))
 		addAttachments(&o, "attachments", entry.GetAttachments())

@@ -13,8 +13,8 @@ func MemoryBudget(m *wirepb.MemoryBudget) Object {
 	return o
 }
 
-// Room describes what a board can still take.
-func Room(r *wirepb.Room) Object {
+// roomObject describes what a board can still take.
+func roomObject(r *wirepb.Room) Object {
 	o := Obj("board_bytes", r.GetBoardBytes())
 	if r.BudgetBytes != nil {
 		o.Add("budget_bytes", r.GetBudgetBytes())

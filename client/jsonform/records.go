@@ -134,8 +134,8 @@ func IsReceipt(e *boardpb.Event) bool {
 	return e.GetKind() == boardpb.Kind_KIND_READ && e.GetSurface() == boardpb.Surface_SURFACE_BOARD
 }
 
-// Event is one line of the feed.
-func Event(e *boardpb.Event) Object {
+// eventObject is one line of the feed.
+func eventObject(e *boardpb.Event) Object {
 	o := Obj("rev", e.GetRev(), "sub", e.GetSub(), "time", Time(e.GetWallMs()), "t_ms", e.GetTMs(),
 		"kind", KindWord(e.GetKind()))
 	o.AddSet("key", e.GetKey())

@@ -19,7 +19,7 @@ func Stats(board string, rev uint64, s *wirepb.StatsAnswer) Object {
 	}
 	conflicts := []Object{}
 	for _, e := range s.GetPersistentConflicts() {
-		conflicts = append(conflicts, Event(e))
+		conflicts = append(conflicts, eventObject(e))
 	}
 	o := Obj("board", board, "rev", rev, "oldest_rev", s.GetOldestRev(), "keys", s.GetKeys(), "bytes",
 		s.GetLiveBytes(),

@@ -13,7 +13,7 @@ import (
 
 // constant: the operation enqueue.
 var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: writers, surface: leaseSurface, flags: alsoKV | says,
-	check: checkEnqueue, reach: enqueueReach, recall: recallTally, apply: Enqueue,
+	check: checkEnqueue, reach: enqueueReach, recall: recallTally, apply: postItems,
 	usesLevel3: func(o *boardpb.Enqueue) bool {
 		resumesList := o.GetBacklog().GetSent() > 0 || len(o.GetBacklog().GetSkipped()) > 0
 		return o.GetFence() != nil || resumesList || slices.ContainsFunc(o.GetItems(), isSteered)
@@ -44,8 +44,8 @@ func fenceKey(o *boardpb.Enqueue) []string {
 	return []string{o.Fence.Key}
 }
 
-// Enqueue posts items with their priorities, delays and prerequisites, all of them or none.
-func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
+// postItems posts items with their priorities, delays and prerequisites, all of them or none.
+func postItems(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	if r := OtherFence(x, o.Fence); r != nil {
 		return r
 	}

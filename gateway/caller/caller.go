@@ -26,9 +26,6 @@ type Caller struct {
 // FailedRead returns the answer to the request's last refused read, or nil. Unlike the client's error, it has the board's revision.
 func (c *Caller) FailedRead() *wirepb.ReadResponse { return c.failedRead.Load() }
 
-// Board returns a handle that remembers nothing of earlier requests.
-func (c *Caller) Board(name string) *client.Board { return c.Client.BoardOf(name, "") }
-
 // Watch is Node.Watch, paced by the caller's rate limit like the other calls of a request.
 func (c *Caller) Watch(ctx context.Context, request *wirepb.WatchRequest, send func(*wirepb.WatchResponse) error) *boardpb.Result {
 	return inprocess.Pace(ctx, func() *boardpb.Result { return c.Node.Watch(ctx, request, send) })
