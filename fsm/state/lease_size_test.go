@@ -12,6 +12,6 @@ import (
 func TestALeaseFitsItsSizeClass(t *testing.T) {
 	const sizeClass, allocationHeader = 704, 8
 	if size := unsafe.Sizeof(boardpb.Lease{}); size+allocationHeader > sizeClass {
-		t.Errorf("a Lease takes %d bytes; put small fields beside each other, or move rare ones into a message of their own", size)
+		t.Errorf("a Lease takes %d bytes; put the new field into a message that the lease points to, such as Retries", size)
 	}
 }

@@ -152,6 +152,9 @@ func byNumber[V any](number func(V) uint64) func(V) string {
 
 // listTables gives each table its position, and indexes the tables by the records that they load.
 func listTables(list ...anyTable) ([]anyTable, map[protoreflect.FieldDescriptor]*descriptor) {
+	if len(list) > maxTables {
+		panic("state: raise maxTables to the number of tables in table_list.go")
+	}
 	byArm := map[protoreflect.FieldDescriptor]*descriptor{}
 	for i, t := range list {
 		d := t.describe()
