@@ -365,7 +365,7 @@ func goTool(ctx context.Context, args ...string) (string, error) {
 	cmd.Stderr = &words
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("go %s: %w\n%srun it in tools/peerbench: go run -C tools/peerbench .", strings.Join(args, " "), err, words.String())
+		return "", fmt.Errorf("go %s: %w\n%srun `go run -C tools/peerbench .` at the top of the repository", strings.Join(args, " "), err, words.String())
 	}
 	return strings.TrimSpace(string(out)), nil
 }
