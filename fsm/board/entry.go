@@ -268,7 +268,8 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	if was := w.copyOf; was != nil { // what a trigger has copied stays withheld from those who cannot read its cause
 		e.Summary, e.Source, e.Cites, e.Triggered, e.Depth, e.Chain = was.Summary, was.Source, was.Cites, was.Triggered, was.Depth, was.Chain
 	}
-	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && !appendsAreUnmarked(x) && !planted.Bug("M41")
+	needsMark := w.append && space.Mode != boardpb.Mode_MODE_APPEND // in an append namespace, the mode says it already
+	e.Appended = needsMark && !appendsAreUnmarked(x) && !planted.Bug("M41")
 	if posts && x.HasTriggers() { // a circle may lead through items that a specialist posts
 		origin := OriginOfWork(x)
 		e.Depth, e.Chain = origin.Depth, origin.Chain

@@ -157,7 +157,8 @@ func invalidatingNeedsWholeBoard(cluster *boardpb.ClusterRecord) bool {
 // Only wall time connects the two clusters. The pause after a failed attempt is over. This is the rule below feature level 4.
 func restoredDelay(x *state.Txn, l *boardpb.Lease) int64 {
 	posted := inputHeader(x, l)
-	if l.DelayMs == 0 || l.Attempts > 0 && triedItemsLoseDelay(x) || posted == nil {
+	lostByAttempt := l.Attempts > 0 && triedItemsLoseDelay(x)
+	if l.DelayMs == 0 || lostByAttempt || posted == nil {
 		return 0
 	}
 	if left := l.DelayMs - max(0, x.Wall()-posted.WallMs); left > 0 {

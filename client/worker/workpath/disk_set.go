@@ -106,7 +106,7 @@ func (s *NameSet) takesForOne(name, other string) (bool, error) {
 	defer func() { _ = os.RemoveAll(trial) }()
 	// Create one name, and see whether the disk finds it under the second.
 	err = os.Mkdir(filepath.Join(trial, other), 0o700)
-	return existsIn(trial, name), err
+	return exists(filepath.Join(trial, name)), err
 }
 
 type placeKey struct{}

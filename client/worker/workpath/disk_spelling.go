@@ -42,7 +42,7 @@ func (l listings) spelling(dir, name string) string {
 		otherCase = strings.ToLower(name)
 	}
 	// Only if the entry opens under both spellings may the disk ignore case, and the listing show another spelling.
-	opensUnderBoth := otherCase != name && existsIn(dir, otherCase) && existsIn(dir, name)
+	opensUnderBoth := otherCase != name && exists(filepath.Join(dir, otherCase)) && exists(filepath.Join(dir, name))
 	if !opensUnderBoth {
 		return name
 	}
@@ -62,9 +62,4 @@ func (l listings) spelling(dir, name string) string {
 		found = entry
 	}
 	return found
-}
-
-func existsIn(dir, name string) bool {
-	_, err := os.Lstat(filepath.Join(dir, name))
-	return err == nil
 }
