@@ -224,6 +224,8 @@ func commandOf(step *boardpb.WorkStep) *boardpb.Command {
 		cmd.Op = &boardpb.Command_Release{Release: op.Release}
 	case *boardpb.WorkStep_ClaimNext:
 		cmd.Op = &boardpb.Command_ClaimNext{ClaimNext: op.ClaimNext}
+	case *boardpb.WorkStep_StoreSteps:
+		cmd.Op = &boardpb.Command_StoreSteps{StoreSteps: op.StoreSteps}
 	}
 	return cmd
 }

@@ -163,6 +163,8 @@ func (w *sharingWalk) finish(l *boardpb.Lease) proto.Message {
 	switch {
 	case w.sometimes("fail", 4):
 		return &boardpb.Fail{Key: l.Key, Generation: l.Generation}
+	case w.dice.IntN(8) == 0:
+		return &boardpb.StoreSteps{Key: l.Key, Generation: l.Generation, Steps: []*boardpb.StepValue{{Name: "a", Value: []byte("1")}}}
 	case w.sometimes("large", 3):
 		o.Result = []byte(textOf(20_000))
 	case w.sometimes("results apart", 2):

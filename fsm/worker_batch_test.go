@@ -30,6 +30,8 @@ func stepOf(loop string, op proto.Message) *boardpb.WorkStep {
 		step.Op = &boardpb.WorkStep_Release{Release: o}
 	case *boardpb.ClaimNext:
 		step.Op = &boardpb.WorkStep_ClaimNext{ClaimNext: o}
+	case *boardpb.StoreSteps:
+		step.Op = &boardpb.WorkStep_StoreSteps{StoreSteps: o}
 	}
 	return step
 }

@@ -18,10 +18,7 @@ func allKnown(c *boardpb.Command) bool {
 	case *boardpb.Command_Complete:
 		ok = known(op.Complete) && known(op.Complete.GetNext()) && !attaches(op.Complete)
 	case *boardpb.Command_StoreSteps:
-		ok = known(op.StoreSteps)
-		for _, step := range op.StoreSteps.GetSteps() {
-			ok = ok && known(step)
-		}
+		ok = savedStepsKnown(op.StoreSteps)
 	case *boardpb.Command_WorkBatch:
 		ok = known(op.WorkBatch) && stepsKnown(op.WorkBatch.GetSteps())
 	}
@@ -40,6 +37,14 @@ func writeKnown[O interface {
 	return known(o.GetForClaim()) && known(o.GetFence()) && !attaches(o)
 }
 
+func savedStepsKnown(o *boardpb.StoreSteps) bool {
+	ok := known(o)
+	for _, step := range o.GetSteps() {
+		ok = ok && known(step)
+	}
+	return ok
+}
+
 func stepsKnown(steps []*boardpb.WorkStep) bool {
 	for _, step := range steps {
 		var ok bool
@@ -52,6 +57,8 @@ func stepsKnown(steps []*boardpb.WorkStep) bool {
 			ok = known(op.Release)
 		case *boardpb.WorkStep_ClaimNext:
 			ok = known(op.ClaimNext)
+		case *boardpb.WorkStep_StoreSteps:
+			ok = savedStepsKnown(op.StoreSteps)
 		}
 		if !ok || !known(step) {
 			return false

@@ -10,14 +10,17 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// A work batch carries many completions, failures, releases and claims of one worker in a single command. Each of them is
-// a step (boardpb.WorkStep, not the saved step of a job), and runs as if it were a command of its own. A claim "joins" if
+// A work batch carries many completions, failures, releases, claims and store_steps of one worker in a single command. Each of
+// them is a step (boardpb.WorkStep, not the saved step of a job), and runs as if it were a command of its own. A claim "joins" if
 // its item is to be handed to one job together with the items claimed before it.
 
 // constant: the operation work_batch. Its descriptor only checks what concerns the batch as a whole. Package fsm then runs the
 // steps, because each takes a rev of its own.
 var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
 	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
+	usesLevel7: func(o *boardpb.WorkBatch) bool {
+		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool { return s.GetStoreSteps() != nil })
+	},
 	usesLevel6: func(o *boardpb.WorkBatch) bool {
 		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool {
 			return failUsesLevel6(s.GetFail()) || releaseUsesLevel6(s.GetRelease())
@@ -50,12 +53,13 @@ type Steps struct {
 	batch  *boardpb.Command // set from Begin until Remember
 	scoped bool             // the caller's credential covers only some keys
 
-	// one is the current step as a command. Its Op points to one of the four fields after it.
-	one       boardpb.Command
-	complete  boardpb.Command_Complete
-	fail      boardpb.Command_Fail
-	release   boardpb.Command_Release
-	claimNext boardpb.Command_ClaimNext
+	// one is the current step as a command. Its Op points to one of the five fields after it.
+	one        boardpb.Command
+	complete   boardpb.Command_Complete
+	fail       boardpb.Command_Fail
+	release    boardpb.Command_Release
+	claimNext  boardpb.Command_ClaimNext
+	storeSteps boardpb.Command_StoreSteps
 
 	joins   bool         // the current step is a claim that joins
 	summary boardpb.Kept // only a buffer, which Answered overwrites for each step
@@ -120,6 +124,8 @@ func (s *Steps) Command(step *boardpb.WorkStep) *boardpb.Command {
 		s.release.Release, one.Op = o.Release, &s.release
 	case *boardpb.WorkStep_ClaimNext:
 		s.claimNext.ClaimNext, one.Op = o.ClaimNext, &s.claimNext
+	case *boardpb.WorkStep_StoreSteps:
+		s.storeSteps.StoreSteps, one.Op = o.StoreSteps, &s.storeSteps
 	default:
 		one.Op = nil
 	}

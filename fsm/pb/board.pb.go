@@ -6736,6 +6736,7 @@ type WorkStep struct {
 	//	*WorkStep_Fail
 	//	*WorkStep_Release
 	//	*WorkStep_ClaimNext
+	//	*WorkStep_StoreSteps
 	Op isWorkStep_Op `protobuf_oneof:"op"`
 	// With claim_next: the item is to run together with others, which a retried item must not. If the next item or
 	// one that an earlier claim_next got is past its first attempt, the answer is timeout with the field runs_alone.
@@ -6825,6 +6826,15 @@ func (x *WorkStep) GetClaimNext() *ClaimNext {
 	return nil
 }
 
+func (x *WorkStep) GetStoreSteps() *StoreSteps {
+	if x != nil {
+		if x, ok := x.Op.(*WorkStep_StoreSteps); ok {
+			return x.StoreSteps
+		}
+	}
+	return nil
+}
+
 func (x *WorkStep) GetJoins() bool {
 	if x != nil {
 		return x.Joins
@@ -6852,6 +6862,10 @@ type WorkStep_ClaimNext struct {
 	ClaimNext *ClaimNext `protobuf:"bytes,5,opt,name=claim_next,json=claimNext,proto3,oneof"` // it does not wait
 }
 
+type WorkStep_StoreSteps struct {
+	StoreSteps *StoreSteps `protobuf:"bytes,7,opt,name=store_steps,json=storeSteps,proto3,oneof"` // feature level 7
+}
+
 func (*WorkStep_Complete) isWorkStep_Op() {}
 
 func (*WorkStep_Fail) isWorkStep_Op() {}
@@ -6859,6 +6873,8 @@ func (*WorkStep_Fail) isWorkStep_Op() {}
 func (*WorkStep_Release) isWorkStep_Op() {}
 
 func (*WorkStep_ClaimNext) isWorkStep_Op() {}
+
+func (*WorkStep_StoreSteps) isWorkStep_Op() {}
 
 // With if_generation, these three are refused as wrong_state if the item has another one (feature level 2).
 type Reopen struct {
@@ -19188,14 +19204,16 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vfailed_wait\x18\b \x01(\tR\n" +
 	"failedWait\"?\n" +
 	"\tWorkBatch\x122\n" +
-	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\x9f\x02\n" +
+	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\xe2\x02\n" +
 	"\bWorkStep\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12:\n" +
 	"\bcomplete\x18\x02 \x01(\v2\x1c.raftboard.board.v1.CompleteH\x00R\bcomplete\x12.\n" +
 	"\x04fail\x18\x03 \x01(\v2\x18.raftboard.board.v1.FailH\x00R\x04fail\x127\n" +
 	"\arelease\x18\x04 \x01(\v2\x1b.raftboard.board.v1.ReleaseH\x00R\arelease\x12>\n" +
 	"\n" +
-	"claim_next\x18\x05 \x01(\v2\x1d.raftboard.board.v1.ClaimNextH\x00R\tclaimNext\x12\x14\n" +
+	"claim_next\x18\x05 \x01(\v2\x1d.raftboard.board.v1.ClaimNextH\x00R\tclaimNext\x12A\n" +
+	"\vstore_steps\x18\a \x01(\v2\x1e.raftboard.board.v1.StoreStepsH\x00R\n" +
+	"storeSteps\x12\x14\n" +
 	"\x05joins\x18\x06 \x01(\bR\x05joinsB\x04\n" +
 	"\x02op\"V\n" +
 	"\x06Reopen\x12\x10\n" +
@@ -21182,184 +21200,185 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	65,  // 138: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
 	63,  // 139: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
 	60,  // 140: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	72,  // 141: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	73,  // 142: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	45,  // 143: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	198, // 144: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 145: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 146: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	16,  // 147: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
-	75,  // 148: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	75,  // 149: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	75,  // 150: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	80,  // 151: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	80,  // 152: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	201, // 153: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	83,  // 154: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 155: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	202, // 156: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	85,  // 157: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
-	83,  // 158: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	88,  // 159: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	86,  // 160: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	85,  // 161: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	87,  // 162: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 163: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	203, // 164: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 165: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	93,  // 166: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	203, // 167: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	204, // 168: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	94,  // 169: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	92,  // 170: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	198, // 171: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	126, // 172: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	45,  // 173: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	100, // 174: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	101, // 175: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	102, // 176: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	45,  // 177: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	102, // 178: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 179: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 180: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	101, // 181: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	102, // 182: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 183: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	114, // 184: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	205, // 185: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 186: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	45,  // 187: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	198, // 188: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 189: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	122, // 190: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	127, // 191: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	117, // 192: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 193: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 194: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 195: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	123, // 196: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	89,  // 197: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	126, // 198: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	206, // 199: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	125, // 200: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 201: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	127, // 202: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	17,  // 203: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	129, // 204: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 205: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 206: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	131, // 207: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	197, // 208: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	59,  // 209: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	60,  // 210: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	182, // 211: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	96,  // 212: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 213: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 214: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 215: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 216: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 217: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 218: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	137, // 219: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	136, // 220: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	20,  // 221: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	73,  // 222: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	141, // 223: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	144, // 224: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	143, // 225: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	18,  // 226: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	23,  // 227: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	123, // 228: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	149, // 229: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 230: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 231: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	164, // 232: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	123, // 233: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	147, // 234: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	131, // 235: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	151, // 236: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	148, // 237: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 238: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	149, // 239: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	150, // 240: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	131, // 241: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 242: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	89,  // 243: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	98,  // 244: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	198, // 245: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	122, // 246: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	121, // 247: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	207, // 248: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	76,  // 249: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
-	12,  // 250: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 251: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	138, // 252: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	115, // 253: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	139, // 254: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	208, // 255: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	111, // 256: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	112, // 257: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 258: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 259: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	159, // 260: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	153, // 261: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	116, // 262: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	124, // 263: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	132, // 264: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	134, // 265: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	135, // 266: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	158, // 267: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	163, // 268: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	157, // 269: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	117, // 270: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	118, // 271: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	120, // 272: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	140, // 273: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	162, // 274: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	40,  // 275: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	111, // 276: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	112, // 277: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	113, // 278: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	156, // 279: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	155, // 280: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	111, // 281: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	154, // 282: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	133, // 283: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	209, // 284: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	210, // 285: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	211, // 286: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	212, // 287: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	213, // 288: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	214, // 289: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	161, // 290: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	116, // 291: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	142, // 292: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	84,  // 293: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	145, // 294: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	146, // 295: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	92,  // 296: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	95,  // 297: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	215, // 298: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	216, // 299: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	217, // 300: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	218, // 301: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	219, // 302: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	220, // 303: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	221, // 304: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	128, // 305: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	130, // 306: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	81,  // 307: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	222, // 308: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	223, // 309: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	224, // 310: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	225, // 311: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	23,  // 312: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	138, // 313: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	314, // [314:314] is the sub-list for method output_type
-	314, // [314:314] is the sub-list for method input_type
-	314, // [314:314] is the sub-list for extension type_name
-	314, // [314:314] is the sub-list for extension extendee
-	0,   // [0:314] is the sub-list for field type_name
+	191, // 141: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	72,  // 142: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	73,  // 143: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	45,  // 144: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	198, // 145: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 146: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 147: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	16,  // 148: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
+	75,  // 149: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	75,  // 150: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	75,  // 151: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	80,  // 152: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	80,  // 153: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	201, // 154: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	83,  // 155: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 156: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	202, // 157: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	85,  // 158: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
+	83,  // 159: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	88,  // 160: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	86,  // 161: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	85,  // 162: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	87,  // 163: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 164: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	203, // 165: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 166: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	93,  // 167: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	203, // 168: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	204, // 169: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	94,  // 170: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	92,  // 171: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	198, // 172: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	126, // 173: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	45,  // 174: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	100, // 175: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	101, // 176: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	102, // 177: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	45,  // 178: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	102, // 179: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 180: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 181: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	101, // 182: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	102, // 183: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 184: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	114, // 185: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	205, // 186: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 187: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	45,  // 188: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	198, // 189: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 190: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	122, // 191: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	127, // 192: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	117, // 193: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 194: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 195: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 196: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	123, // 197: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	89,  // 198: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	126, // 199: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	206, // 200: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	125, // 201: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 202: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	127, // 203: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	17,  // 204: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	129, // 205: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 206: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 207: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	131, // 208: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	197, // 209: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	59,  // 210: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	60,  // 211: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	182, // 212: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	96,  // 213: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 214: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 215: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 216: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 217: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 218: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 219: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	137, // 220: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	136, // 221: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	20,  // 222: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	73,  // 223: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	141, // 224: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	144, // 225: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	143, // 226: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	18,  // 227: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	23,  // 228: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	123, // 229: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	149, // 230: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 231: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 232: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	164, // 233: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	123, // 234: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	147, // 235: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	131, // 236: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	151, // 237: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	148, // 238: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 239: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	149, // 240: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	150, // 241: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	131, // 242: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 243: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	89,  // 244: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	98,  // 245: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	198, // 246: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	122, // 247: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	121, // 248: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	207, // 249: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	76,  // 250: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
+	12,  // 251: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 252: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	138, // 253: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	115, // 254: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	139, // 255: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	208, // 256: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	111, // 257: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	112, // 258: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 259: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 260: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	159, // 261: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	153, // 262: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	116, // 263: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	124, // 264: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	132, // 265: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	134, // 266: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	135, // 267: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	158, // 268: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	163, // 269: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	157, // 270: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	117, // 271: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	118, // 272: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	120, // 273: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	140, // 274: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	162, // 275: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	40,  // 276: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	111, // 277: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	112, // 278: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	113, // 279: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	156, // 280: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	155, // 281: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	111, // 282: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	154, // 283: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	133, // 284: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	209, // 285: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	210, // 286: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	211, // 287: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	212, // 288: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	213, // 289: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	214, // 290: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	161, // 291: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	116, // 292: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	142, // 293: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	84,  // 294: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	145, // 295: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	146, // 296: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	92,  // 297: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	95,  // 298: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	215, // 299: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	216, // 300: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	217, // 301: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	218, // 302: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	219, // 303: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	220, // 304: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	221, // 305: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	128, // 306: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	130, // 307: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	81,  // 308: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	222, // 309: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	223, // 310: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	224, // 311: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	225, // 312: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	23,  // 313: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	138, // 314: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	315, // [315:315] is the sub-list for method output_type
+	315, // [315:315] is the sub-list for method input_type
+	315, // [315:315] is the sub-list for extension type_name
+	315, // [315:315] is the sub-list for extension extendee
+	0,   // [0:315] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -21502,6 +21521,7 @@ func file_fsm_pb_board_proto_init() {
 		(*WorkStep_Fail)(nil),
 		(*WorkStep_Release)(nil),
 		(*WorkStep_ClaimNext)(nil),
+		(*WorkStep_StoreSteps)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[49].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[50].OneofWrappers = []any{}

@@ -74,6 +74,9 @@ func (e *encoder) body(c *boardpb.Command) bool {
 		e.enqueue(o.Enqueue)
 	case *boardpb.Command_Txn:
 		e.txn(o.Txn)
+	case *boardpb.Command_StoreSteps:
+		e.u64(200)
+		e.storeSteps(o.StoreSteps)
 	case *boardpb.Command_WorkBatch:
 		e.u64(183)
 		e.workBatch(o.WorkBatch)
@@ -197,6 +200,9 @@ func (e *encoder) workBatch(o *boardpb.WorkBatch) {
 		case *boardpb.WorkStep_ClaimNext:
 			e.u64(5)
 			e.claimNext(o.ClaimNext)
+		case *boardpb.WorkStep_StoreSteps:
+			e.u64(7)
+			e.storeSteps(o.StoreSteps)
 		}
 		if step.Op != nil {
 			e.u64(0)
@@ -204,6 +210,18 @@ func (e *encoder) workBatch(o *boardpb.WorkBatch) {
 		e.flagField(6, step.Joins)
 		e.u64(0)
 	}
+}
+
+func (e *encoder) storeSteps(o *boardpb.StoreSteps) {
+	e.textField(1, o.Key)
+	e.numberField(2, o.Generation)
+	e.numberField(3, uint64(len(o.Steps)))
+	for _, step := range o.Steps {
+		e.textField(1, step.GetName())
+		e.bytesField(2, step.GetValue())
+		e.u64(0)
+	}
+	e.textField(4, o.Repeated)
 }
 
 func (e *encoder) fail(o *boardpb.Fail) {

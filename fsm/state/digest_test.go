@@ -429,8 +429,8 @@ func TestMessagesAreDeclaredInTheOrderOfTheirNumbers(t *testing.T) {
 	for _, file := range []protoreflect.FileDescriptor{boardpb.File_fsm_pb_board_proto, boardpb.File_fsm_pb_transcript_proto} {
 		for i := range file.Messages().Len() {
 			m := file.Messages().Get(i)
-			if m.Name() == "SnapshotRecord" || m.Name() == "Entry" {
-				continue // the one is not hashed itself, and its oneof is one block; the other is hashed by hand
+			if m.Name() == "SnapshotRecord" || m.Name() == "Entry" || m.Name() == "WorkStep" {
+				continue // the first is not hashed itself, and its oneof is one block; the others are hashed by hand
 			}
 			for j := 1; j < m.Fields().Len(); j++ {
 				if before, f := m.Fields().Get(j-1), m.Fields().Get(j); f.Number() <= before.Number() {

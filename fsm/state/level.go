@@ -264,6 +264,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Tally":            19,
 	"TriggerAdd":       9,
 	"WaitFor":          8,
+	"WorkStep":         7,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

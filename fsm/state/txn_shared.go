@@ -205,6 +205,9 @@ func (s *State) PutOffRetention(name string, steps []*boardpb.WorkStep, run func
 		need := 0
 		for _, step := range steps {
 			need += stepBytes + len(step.GetComplete().GetResult())
+			for _, saved := range step.GetStoreSteps().GetSteps() {
+				need += stepBytes + len(saved.GetValue())
+			}
 		}
 		x := s.BeginTxn(name, nil)
 		b.retentionPutOff = !x.needsPromptRetention(steps) && x.HasRoom(uint64(need))

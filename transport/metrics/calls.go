@@ -89,6 +89,8 @@ func armOf(step *boardpb.WorkStep) any {
 		return (*boardpb.Command_Release)(nil)
 	case *boardpb.WorkStep_ClaimNext:
 		return (*boardpb.Command_ClaimNext)(nil)
+	case *boardpb.WorkStep_StoreSteps:
+		return (*boardpb.Command_StoreSteps)(nil)
 	}
 	return nil
 }
