@@ -7,17 +7,18 @@ import (
 )
 
 // Instructions is what an MCP server says before any call. Some hosts show only its first line, and some repeat it
-// in every tool, so it is short and leaves the rest to Prompt. With nil settings it assumes every feature.
-// The agent's name may be empty.
+// in every tool, so it is short and leaves the rest to Prompt, which the tool bb_guide gives.
+// With nil settings it assumes every feature. The agent's name may be empty.
 func Instructions(board, name string, settings *boardpb.BoardSettings) string {
 	b := layout{settings}
-	var uses, lines []string
+	uses := []string{"start with bb_guide"}
+	var lines []string
 	if name != "" {
 		lines = append(lines, "You are "+name+".")
 	}
 	if b.has(boardpb.Surface_SURFACE_KV) {
-		uses = append(uses, "first find what they know with bb_search", "record what you learn with bb_append")
-		lines = append(lines, "bb_view shows the plan.", citeRule)
+		uses = append(uses, "find what they know with bb_search", "record what you learn with bb_append")
+		lines = append(lines, "bb_view shows what others wrote.", citeRule)
 	}
 	if b.hasItems() {
 		uses = append(uses, "take work with bb_claim and end it with bb_finish")
@@ -30,9 +31,6 @@ func Instructions(board, name string, settings *boardpb.BoardSettings) string {
 	if b.has(boardpb.Surface_SURFACE_FILE) {
 		lines = append(lines, versionRule)
 	}
-	if len(uses) == 0 {
-		uses = append(uses, "work with them through these tools")
-	}
-	lines = append(lines, "The first answer explains the board. Heed a last line of News. If a tool is not loaded, search for it by name.")
+	lines = append(lines, "Heed a last line of News. If a tool is not loaded, search for it by name.")
 	return "Board " + board + " is shared with other agents: " + strings.Join(uses, "; ") + ".\n" + strings.Join(lines, "\n") + "\n" + fenceRule
 }

@@ -24,7 +24,10 @@ func ItemInstructions(board, name, key, lease string, settings *boardpb.BoardSet
 		ShareRules + "\n" + ItemRules + "\n" +
 		"Others work beside you: lock files with bb_lock before you edit them. To ask an agent, or \"human\", use bb_send.\n" +
 		fenceRule
-	if settings != nil && (layout{settings}).has(boardpb.Surface_SURFACE_KV) {
+	switch {
+	case settings == nil:
+		text += "bb_guide lists the board's keys and its plan.\n"
+	case layout{settings}.has(boardpb.Surface_SURFACE_KV):
 		text += keyTable(settings.GetNamespaces(), MaxPrompt-len(text), "; bb_list shows the keys in use")
 	}
 	return text

@@ -10,7 +10,7 @@ import (
 )
 
 // MaxAnswer is the most bytes of a tool's own text. Hosts cut an answer of more than 32,000 bytes, even inside
-// a quoted block (see Fence). The difference is room for the guide in a first answer, and for warnings and news.
+// a quoted block (see Fence). The difference is room for warnings and news.
 const MaxAnswer = 28_000
 
 // noteBytes is room for the line that says how to get the rest of an answer.

@@ -201,7 +201,7 @@ func toolOffer(t *testing.T) offer {
 		t.Fatal(err)
 	}
 	o := offer{column: "tool", options: map[string][]string{}}
-	for _, tool := range set.Tools() {
+	for _, tool := range set.WithGuide(nil) {
 		var schema struct {
 			Properties map[string]struct{ Items objectSchema }
 		}

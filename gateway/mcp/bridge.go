@@ -62,8 +62,7 @@ func (b Bridge) mask(text string) string {
 // Serve answers requests until in or ctx ends, and then gives the agent's leases back. It outlives
 // every failure of the cluster, because hosts do not restart it.
 func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
-	catalog := toolset.NewCatalog()
-	set, err := catalog.Select(b.Toolsets)
+	set, err := toolset.NewCatalog().Select(b.Toolsets)
 	if err != nil {
 		return err
 	}
@@ -110,7 +109,7 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	var renewing sync.WaitGroup
 	renewing.Go(func() { s.keeper.run(endCalls) })
 	onEOF := func() { time.AfterFunc(waitAfterEOF, stopWaits) }
-	err = newServer(b.Version, catalog, set).Run(s.in(ctx), newStdio(in, out, onEOF))
+	err = newServer(b.Version, set).Run(s.in(ctx), newStdio(in, out, onEOF))
 	if ctx.Err() != nil {
 		err = nil // a signal is how many hosts end their servers
 	}

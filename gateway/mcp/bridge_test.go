@@ -28,6 +28,11 @@ func startBridge(t *testing.T, c *gatewaytest.Cluster, agent string) (host, func
 }
 
 func serveBridge(t *testing.T, bridge mcp.Bridge) (host, func()) {
+	transport, stop := pipeToBridge(t, bridge)
+	return connect(t, transport), stop
+}
+
+func pipeToBridge(t *testing.T, bridge mcp.Bridge) (sdk.Transport, func()) {
 	stdin, toBridge := io.Pipe()
 	fromBridge, stdout := io.Pipe()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -40,7 +45,7 @@ func serveBridge(t *testing.T, bridge mcp.Bridge) (host, func()) {
 	}()
 	stop := func() { cancel(); <-done }
 	t.Cleanup(stop)
-	return connect(t, &sdk.IOTransport{Reader: fromBridge, Writer: toBridge}), stop
+	return &sdk.IOTransport{Reader: fromBridge, Writer: toBridge}, stop
 }
 
 func TestTheBridgeKeepsLeasesThroughAFailoverAndGivesThemBack(t *testing.T) {
@@ -97,7 +102,7 @@ func TestTheBridgeStartsBeforeAnyNode(t *testing.T) {
 		c.Kill(0)
 		start := time.Now()
 		h, _ := startBridge(t, c, "")
-		if n := len(must(h.ListTools(t.Context(), nil)).Tools); n != len(must(toolset.NewCatalog().Select("all")).Tools()) || time.Since(start) > 5*time.Second {
+		if n := len(must(h.ListTools(t.Context(), nil)).Tools); n != len(must(toolset.NewCatalog().Select("all")).WithGuide(nil)) || time.Since(start) > 5*time.Second {
 			t.Errorf("%d tools after %v of virtual time", n, time.Since(start))
 		}
 		wantText(t, h.InitializeResult().Instructions, "bb_claim")

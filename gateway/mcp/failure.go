@@ -21,7 +21,7 @@ func (b Bridge) ServeFailure(ctx context.Context, cause string, in io.Reader, ou
 		"If you need them, ask your user to correct this and to start the session again: " + cause
 	server := sdk.NewServer(&sdk.Implementation{Name: "raftboard", Version: b.Version}, &sdk.ServerOptions{
 		Instructions: text, Capabilities: &sdk.ServerCapabilities{Tools: &sdk.ToolCapabilities{}}})
-	for _, t := range set.Tools() {
+	for _, t := range set.WithGuide(nil) {
 		server.AddTool(describeTool(t), func(context.Context, *sdk.CallToolRequest) (*sdk.CallToolResult, error) {
 			return &sdk.CallToolResult{IsError: true, Content: []sdk.Content{&sdk.TextContent{Text: "unavailable: " + text}}}, nil
 		})

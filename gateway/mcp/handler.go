@@ -31,7 +31,6 @@ type handler struct {
 	catalog func() *toolset.Catalog
 	loops   lease.Loops
 	waits   openWaits
-	guided  guided
 
 	mu      sync.Mutex
 	servers map[toolset.Set]http.Handler
@@ -52,8 +51,6 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		problem.Write(w, refused.Result)
 		return
 	}
-	s.guided = &h.guided
-	s.guideID = guideID{s.agent.Principal, clipID(s.agent.Agent), s.agent.Board, clipID(r.Header.Get(headerSessionID))}
 	defer h.waits.register(w, r, s, body)()
 	// The SDK gets a context that is never cancelled, because it would send an empty answer when the node shuts down.
 	// Instead, s.endCalls ends the tool call, and the model is told why.
@@ -136,7 +133,7 @@ func (h *handler) server(set toolset.Set) http.Handler {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.servers[set] == nil {
-		server := newServer(h.version, h.catalog(), set)
+		server := newServer(h.version, set)
 		// Answers are event streams, because only those get keepalives while a call waits.
 		h.servers[set] = sdk.NewStreamableHTTPHandler(func(*http.Request) *sdk.Server { return server }, &sdk.StreamableHTTPOptions{
 			Stateless: true, StreamKeepAlive: 30 * time.Second, DisableLocalhostProtection: true, MaxRequestBodyBytes: -1})

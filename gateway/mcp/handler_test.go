@@ -33,8 +33,12 @@ type host struct {
 	*sdk.ClientSession
 }
 
-func connect(t *testing.T, transport sdk.Transport) host {
-	session := must(sdk.NewClient(&sdk.Implementation{Name: "test"}, nil).Connect(t.Context(), transport, nil))
+func connect(t *testing.T, transport sdk.Transport) host { return connectWith(t, transport, "") }
+
+// connectWith asks for a version of the protocol; "" is the newest.
+func connectWith(t *testing.T, transport sdk.Transport, version string) host {
+	opts := &sdk.ClientSessionOptions{ProtocolVersion: version}
+	session := must(sdk.NewClient(&sdk.Implementation{Name: "test"}, nil).Connect(t.Context(), transport, opts))
 	t.Cleanup(func() { _ = session.Close() })
 	return host{t, session}
 }
@@ -98,7 +102,7 @@ func TestTheServerDescribesTheCallersBoard(t *testing.T) {
 				t.Errorf("%s: %+v", tool.Name, hints)
 			}
 		}
-		if len(list.Tools) != 17 || loaded != 4 || list.CacheScope != "private" || list.TTLMs != 0 {
+		if len(list.Tools) != 18 || loaded != 5 || list.CacheScope != "private" || list.TTLMs != 0 {
 			t.Errorf("%d tools, %d always loaded, cached as %+v", len(list.Tools), loaded, list.Cacheable)
 		}
 

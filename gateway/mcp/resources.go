@@ -15,19 +15,23 @@ import (
 const keyURI = "raftboard://keys/"
 
 // addResources offers the answers of four reading tools, for users who attach them to a prompt.
-func addResources(server *sdk.Server, catalog *toolset.Catalog) {
+func addResources(server *sdk.Server, tools []toolset.Tool) {
+	named := map[string]toolset.Tool{}
+	for _, t := range tools {
+		named[t.Name] = t
+	}
 	for _, r := range []struct{ name, tool, about string }{
 		{"view", "bb_view", "The newest entries that other agents wrote"},
 		{"keys", "bb_list", "The board's keys, without their content"},
 		{"claims", "bb_claims", "The work items that are held or ready"},
 	} {
-		server.AddResource(&sdk.Resource{URI: "raftboard://" + r.name, Name: r.name, Description: r.about, MIMEType: "text/plain"}, readWith(catalog, r.tool))
+		server.AddResource(&sdk.Resource{URI: "raftboard://" + r.name, Name: r.name, Description: r.about, MIMEType: "text/plain"}, readWith(named[r.tool]))
 	}
 	server.AddResourceTemplate(&sdk.ResourceTemplate{URITemplate: keyURI + "{+key}", Name: "key",
-		Description: "The content of a key, or of key@version", MIMEType: "text/plain"}, readWith(catalog, "bb_read"))
+		Description: "The content of a key, or of key@version", MIMEType: "text/plain"}, readWith(named["bb_read"]))
 }
 
-func readWith(catalog *toolset.Catalog, tool string) sdk.ResourceHandler {
+func readWith(tool toolset.Tool) sdk.ResourceHandler {
 	return func(ctx context.Context, req *sdk.ReadResourceRequest) (*sdk.ReadResourceResult, error) {
 		var input []byte
 		escaped, isKey := strings.CutPrefix(req.Params.URI, keyURI)
@@ -38,7 +42,7 @@ func readWith(catalog *toolset.Catalog, tool string) sdk.ResourceHandler {
 			}
 			input, _ = json.Marshal(map[string]string{"key": key}) // strings always encode
 		}
-		seen := sessionOf(ctx).call(ctx, catalog, tool, input)
+		seen := sessionOf(ctx).call(ctx, tool, input)
 		// With these outcomes, an answer that has no reference to a version means that the key does not exist.
 		switch seen.Outcome {
 		case "ok", "not_found", "bad_key", "undeclared_namespace":
@@ -46,7 +50,7 @@ func readWith(catalog *toolset.Catalog, tool string) sdk.ResourceHandler {
 				return nil, sdk.ResourceNotFoundError(req.Params.URI)
 			}
 		}
-		if toolset.Failed(tool, seen) {
+		if toolset.Failed(tool.Name, seen) {
 			return nil, &jsonrpc.Error{Code: jsonrpc.CodeInternalError, Message: seen.Text}
 		}
 		return &sdk.ReadResourceResult{Contents: []*sdk.ResourceContents{{Text: seen.Text}}}, nil

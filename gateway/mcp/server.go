@@ -30,12 +30,6 @@ type session struct {
 
 	credentialNote string      // see Bridge
 	reached        atomic.Bool // the bridge has had a connection to a node
-
-	// A caller gets the guide to the board only once. A node notes that in guided, under the caller's guideID. A bridge has only
-	// one caller, so there guided is nil, and hadGuide notes it.
-	guided   *guided
-	guideID  guideID
-	hadGuide atomic.Bool
 }
 
 type sessionKey struct{}
@@ -47,13 +41,13 @@ func (s *session) in(ctx context.Context) context.Context {
 func sessionOf(ctx context.Context) *session { return ctx.Value(sessionKey{}).(*session) }
 
 // answer runs a tool for a model, and adds the news to the answer.
-func (s *session) answer(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
-	ctx, cancel := s.during(ctx, name, input)
+func (s *session) answer(ctx context.Context, tool toolset.Tool, input []byte) *client.Observation {
+	ctx, cancel := s.during(ctx, tool.Name, input)
 	defer cancel()
 	// WithNews returns an error only if the function below does, and that one never does.
-	seen, _ := s.agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) {
-		seen := s.call(ctx, catalog, name, input)
-		if s.keeper != nil && name == "bb_claim" && seen.Outcome == "timeout" {
+	seen, _ := s.agent.WithNews(ctx, tool.Name, input, func(ctx context.Context) (*client.Observation, error) {
+		seen := s.call(ctx, tool, input)
+		if s.keeper != nil && tool.Name == "bb_claim" && seen.Outcome == "timeout" {
 			seen.Text += s.keeper.stillHeld(ctx)
 		}
 		return seen, nil
@@ -73,12 +67,12 @@ func (s *session) during(ctx context.Context, name string, input []byte) (contex
 }
 
 // call runs a tool, and words every failure for the model.
-func (s *session) call(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
-	ctx, cancel := s.during(ctx, name, input)
+func (s *session) call(ctx context.Context, tool toolset.Tool, input []byte) *client.Observation {
+	ctx, cancel := s.during(ctx, tool.Name, input)
 	defer cancel()
-	seen, err := catalog.Call(ctx, &s.agent, name, input)
+	seen, err := tool.Call(ctx, &s.agent, input)
 	if err != nil {
-		seen = toolset.Explain(name, err)
+		seen = toolset.Explain(tool.Name, err)
 	}
 	if errors.Is(err, client.ErrUnauthenticated) && s.credentialNote != "" {
 		seen.Text += "\nTell your user that " + s.credentialNote
@@ -100,39 +94,39 @@ func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
 	return answer.GetHead().GetSettings()
 }
 
-func (s *session) instructions(ctx context.Context) string {
+func (s *session) instructions(ctx context.Context, set toolset.Set) string {
 	if s.agent.Item != nil {
-		return s.itemInstructions(nil) // the first answer adds the board's keys
+		return set.Guide(&s.agent, nil) // bb_guide adds the board's keys
 	}
 	return modeltext.Instructions(s.agent.Board, s.agent.Principal, s.settings(ctx))
 }
 
-func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.Server {
+func newServer(version string, set toolset.Set) *sdk.Server {
 	server := sdk.NewServer(&sdk.Implementation{Name: "raftboard", Version: version}, &sdk.ServerOptions{
 		// Empty capabilities promise no logging and no notifications.
 		Capabilities: &sdk.ServerCapabilities{Tools: &sdk.ToolCapabilities{}, Resources: &sdk.ResourceCapabilities{}, Prompts: &sdk.PromptCapabilities{}},
 		// A shared cache would show one caller's board to another.
 		SetCacheable: func(_ context.Context, _ sdk.Request, c *sdk.Cacheable) { *c = sdk.Cacheable{CacheScope: "private"} },
 	})
-	for _, t := range set.Tools() {
+	for _, t := range set.WithGuide(nil) {
 		server.AddTool(describeTool(t), func(ctx context.Context, req *sdk.CallToolRequest) (*sdk.CallToolResult, error) {
 			s := sessionOf(ctx)
 			if s.keeper != nil {
 				s.keeper.called()
 			}
-			seen := s.answer(ctx, catalog, t.Name, req.Params.Arguments)
-			s.addGuide(ctx, seen, set)
+			seen := s.answer(ctx, t, req.Params.Arguments)
 			// The result has no structured content. Some hosts would show that in place of the text, and so drop the tags that quote
 			// other agents.
 			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: seen.Text}}, IsError: toolset.Failed(t.Name, seen)}, nil
 		})
 	}
-	addResources(server, catalog)
+	addResources(server, set.Tools())
 	// Some hosts ignore a server's instructions, so we offer them as a prompt too.
 	server.AddPrompt(&sdk.Prompt{Name: "instructions", Description: "How to work on this board"},
 		func(ctx context.Context, _ *sdk.GetPromptRequest) (*sdk.GetPromptResult, error) {
 			s := sessionOf(ctx)
-			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: s.guide(s.settings(ctx), set)}}}}, nil
+			guide := set.Guide(&s.agent, s.settings(ctx))
+			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: guide}}}}, nil
 		})
 	server.AddReceivingMiddleware(fitToBoard(set), serveHook(answerHook))
 	return server
@@ -143,7 +137,7 @@ func describeTool(t toolset.Tool) *sdk.Tool {
 	tool := &sdk.Tool{Name: t.Name, Description: t.Description, InputSchema: t.InputSchema, Annotations: &sdk.ToolAnnotations{
 		ReadOnlyHint: reads, IdempotentHint: reads, DestructiveHint: new(t.Effect == toolset.Replaces), OpenWorldHint: new(false)}}
 	switch t.Name {
-	case "bb_search", "bb_view", "bb_claim", "bb_finish": // Claude Code loads the others when the model searches for them
+	case "bb_guide", "bb_search", "bb_view", "bb_claim", "bb_finish": // Claude Code loads the others when the model searches for them
 		tool.Meta = sdk.Meta{"anthropic/alwaysLoad": true}
 	}
 	return tool
@@ -159,12 +153,12 @@ func fitToBoard(set toolset.Set) sdk.Middleware {
 			}
 			switch s := sessionOf(ctx); result := result.(type) {
 			case *sdk.InitializeResult:
-				result.Instructions = s.instructions(ctx)
+				result.Instructions = s.instructions(ctx, set)
 			case *sdk.DiscoverResult:
-				result.Instructions = s.instructions(ctx)
+				result.Instructions = s.instructions(ctx, set)
 			case *sdk.ListToolsResult:
 				result.Tools = []*sdk.Tool{}
-				for _, t := range set.OfferedBy(s.settings(ctx)) {
+				for _, t := range set.WithGuide(s.settings(ctx)) {
 					result.Tools = append(result.Tools, describeTool(t))
 				}
 				slices.SortFunc(result.Tools, func(a, b *sdk.Tool) int { return strings.Compare(a.Name, b.Name) })

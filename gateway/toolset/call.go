@@ -20,14 +20,8 @@ import (
 // maxWait caps every wait, because several hosts (the programs that run a model) cut a call off after a minute.
 const maxWait = 45 * time.Second
 
-// Call runs any tool of the catalog. As with client.Board.UseTool, a refusal that the model can act on is
-// an Observation, and the error is for the host.
+// Call runs any tool of the catalog by its name, as Tool.Call does.
 func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte) (*client.Observation, error) {
-	// Remove the caller's idempotency key from the context. Only one write of a call may carry it, and that write adds it itself.
-	ctx = modeltext.WithFace(client.WithIdempotencyKey(partway.Track(ctx), ""), modeltext.Tools)
-	if len(input) == 0 || string(input) == "null" {
-		input = []byte("{}")
-	}
 	i := slices.IndexFunc(c.tools, func(t Tool) bool { return t.Name == name })
 	if i < 0 {
 		var known []string
@@ -37,18 +31,29 @@ func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte)
 		return &client.Observation{Outcome: "bad_request",
 			Text: fmt.Sprintf("bad_request: no tool is called %.64q; there are %s. Call one of them", name, strings.Join(known, ", "))}, nil
 	}
+	return c.tools[i].Call(ctx, a, input)
+}
+
+// Call runs the tool. As with client.Board.UseTool, a refusal that the model can act on is
+// an Observation, and the error is for the host.
+func (t Tool) Call(ctx context.Context, a *Agent, input []byte) (*client.Observation, error) {
+	// Remove the caller's idempotency key from the context. Only one write of a call may carry it, and that write adds it itself.
+	ctx = modeltext.WithFace(client.WithIdempotencyKey(partway.Track(ctx), ""), modeltext.Tools)
+	if len(input) == 0 || string(input) == "null" {
+		input = []byte("{}")
+	}
 	var seen *client.Observation
-	ctx, err := a.underItem(ctx, name, input)
+	ctx, err := a.underItem(ctx, t.Name, input)
 	if err == nil {
-		seen, err = c.tools[i].run(ctx, a, input)
+		seen, err = t.run(ctx, a, input)
 	}
 	if refused, is := errors.AsType[*client.Error](err); is && !forHost(refused.Result) {
-		seen, err = a.board().ToolRefusal(ctx, name, refused.Result), nil
+		seen, err = a.board().ToolRefusal(ctx, t.Name, refused.Result), nil
 	} else if is {
 		refused.Result = partway.Correct(ctx, refused.Result)
 	}
 	if seen != nil {
-		seen.Text = modeltext.Clip(name, seen.Text)
+		seen.Text = modeltext.Clip(t.Name, seen.Text)
 	}
 	return seen, err
 }

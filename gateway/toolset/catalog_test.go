@@ -20,14 +20,14 @@ func toolsOf(t *testing.T, names string) []toolset.Tool {
 }
 
 func TestTheDefaultToolsFitTheirBudget(t *testing.T) {
-	tools := toolsOf(t, "")
+	tools := must(toolset.NewCatalog().Select("")).WithGuide(nil)
 	size := len(modeltext.Instructions(strings.Repeat("b", 64), strings.Repeat("n", 64), state.DefaultSettings()))
 	for _, tool := range tools {
 		size += len(tool.Name) + len(tool.Description) + len(tool.InputSchema)
 	}
 	t.Logf("%d tools and the instructions take %d bytes", len(tools), size)
-	if len(tools) != 22 || size > 16_000 {
-		t.Error("want 22 tools within 16,000 bytes")
+	if len(tools) != 23 || size > 16_000 {
+		t.Error("want 23 tools within 16,000 bytes")
 	}
 }
 
@@ -44,7 +44,7 @@ func TestToolsetsAddToTheDefaultTools(t *testing.T) {
 
 func TestSchemasSuitEveryHost(t *testing.T) {
 	name, rejected := regexp.MustCompile(`^[a-z_]{1,30}$`), regexp.MustCompile(`"(anyOf|oneOf|allOf|\$ref|null)"|as long as the board allows`)
-	for _, tool := range toolsOf(t, "all") {
+	for _, tool := range must(toolset.NewCatalog().Select("all")).WithGuide(nil) {
 		var schema struct {
 			Type       string
 			Properties map[string]struct {

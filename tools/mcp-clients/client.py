@@ -23,7 +23,8 @@ async def call(session, tool, *, refused=False, **arguments):
 async def work(bridge, node):
     for session in bridge, node:
         assert "bb_claim" in (await session.initialize()).instructions
-        assert len((await session.list_tools()).tools) == 22
+        assert len((await session.list_tools()).tools) == 23
+        assert "facts/* (append)" in await call(session, "bb_guide")
 
     await call(node, "bb_write", key="claims/python", content="dig", expected_version=0, summary="work")
     lease = (await call(bridge, "bb_claim", next="claims/*", ttl=600)).split("lease: ")[1].split()[0]

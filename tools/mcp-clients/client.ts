@@ -17,7 +17,8 @@ async function work(client: Client, key: string) {
   }
   assert.match(client.getInstructions() ?? "", /bb_claim/);
   assert.match(JSON.stringify(await client.getPrompt({ name: "instructions" })), /bb_claim/);
-  assert.equal((await client.listTools()).tools.length, 22);
+  assert.equal((await client.listTools()).tools.length, 23);
+  assert.match(await call("bb_guide", {}), /facts\/\* \(append\)/);
   await call("bb_write", { key, content: "Grüße 🌍", expected_version: 0, summary: "work" });
   const grant = await call("bb_claim", { next: "claims/*", ttl: 600 });
   assert.match(grant, /<board_view.*Grüße 🌍.*<\/board_view/s);
