@@ -1,11 +1,12 @@
 // One attempt at an item: it runs the user's function, the job, and tells the board how that has ended.
-import { AsyncLocalStorage } from "node:async_hooks";
 import { mkdtempSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { format, inspect } from "node:util";
+import type { Board } from "./board.js";
+import { comesFromStep, inAttempt } from "./context.js";
 import { forOtherDisks, NeedsOtherDisk } from "./disk-names.js";
 import {
   failedWaitOf,
@@ -32,7 +33,7 @@ import { withHidden } from "./listing.js";
 import { removeTree } from "./remove-tree.js";
 import { outlook, pauseAfter } from "./retrying.js";
 import { BEST_EFFORT, type Call } from "./session.js";
-import { currentStep, Steps } from "./steps.js";
+import { Steps } from "./steps.js";
 import { now, pause } from "./time.js";
 import type { Answer, Attachment, Job, WorkOptions, WorkSummary } from "./types.js";
 import { AWAIT_THE_CALL, excuse, PendingSteps } from "./unawaited.js";
@@ -86,21 +87,31 @@ export type Granted = { grant: Answer; askedAt: number };
 /** The board grants an item with files only if the claim has the header raftboard-attachments, which promises to fetch them. */
 export const CLAIM_HEADERS = { "raftboard-attachments": "true", "raftboard-lean-grants": "true" };
 
-/** The attempt whose job makes a call. */
-export const currentAttempt = new AsyncLocalStorage<Attempt>();
+/** Makes the client that is bound to an attempt. */
+export type BoardOf = (attempt: Attempt) => Board;
 
-const MAKE_OUTPUT_DIR = Symbol("makeOutputDir");
+const ATTEMPT = Symbol("attempt");
 
-/** All jobs share this getter, because V8 is slow to give each object one of its own. */
-const OUTPUT_DIR = {
-  configurable: true,
-  get(this: { [MAKE_OUTPUT_DIR]: () => string }) {
-    return this[MAKE_OUTPUT_DIR]();
+/** The members of a job that are made on first use. All jobs share these getters, because V8 is slow to give each object its own. */
+const LAZY_MEMBERS = {
+  outputDir: {
+    configurable: true,
+    get(this: { [ATTEMPT]: Attempt }) {
+      return this[ATTEMPT].makeOutputDir();
+    },
+  },
+  board: {
+    configurable: true,
+    get(this: { [ATTEMPT]: Attempt }) {
+      return this[ATTEMPT].board;
+    },
   },
 };
 
-function withOutputDir(members: Omit<Job<never>, "outputDir">, make: () => string): Job<never> {
-  return Object.defineProperty(withHidden(members, { [MAKE_OUTPUT_DIR]: make }), "outputDir", OUTPUT_DIR) as typeof members as Job<never>;
+type EagerMembers = Omit<Job<never>, keyof typeof LAZY_MEMBERS>;
+
+function withLazyMembers(members: EagerMembers, attempt: Attempt): Job<never> {
+  return Object.defineProperties(withHidden(members, { [ATTEMPT]: attempt }), LAZY_MEMBERS) as EagerMembers as Job<never>;
 }
 
 export class Attempt {
@@ -124,12 +135,14 @@ export class Attempt {
   #newsRev = 0;
   #inputDir: string | undefined;
   #outputDir: string | undefined;
+  #board: Board | undefined;
 
   constructor(
     readonly lease: Lease,
     private readonly journal: Journal,
     readonly slot: Slot,
     private readonly options: WorkOptions,
+    private readonly boardOf: BoardOf,
   ) {
     this.#steps = new Steps(lease, journal, (reason) => this.#interrupt(reason));
     this.waits = new Waits({
@@ -141,6 +154,16 @@ export class Attempt {
       onThrow: (error) => this.#onWaitError(error as Error),
       interrupt: (error) => this.#interrupt(error as Error),
     });
+  }
+
+  get board(): Board {
+    this.#board ??= this.boardOf(this);
+    return this.#board;
+  }
+
+  /** Parks the item for a mistake of its job, even if the job catches the error that this throws. */
+  complain(message: string): never {
+    return this.#steps.complain(message);
   }
 
   #onWaitError(error: Error): void {
@@ -182,13 +205,13 @@ export class Attempt {
   async run(fn: (job: Job<never>) => unknown, nextClaim: () => Answer): Promise<Ending> {
     const { lease } = this;
     this.#beganRev = lease.session.rev;
-    beginCalls(lease.grant.lease);
+    beginCalls(this);
     try {
       if (await this.#storeKept()) return "done";
       await this.#prepare();
       const result = await new Promise((resolve, reject) => {
         this.#stopWaiting = reject;
-        Promise.resolve(currentAttempt.run(this, fn, this.#job())).then(resolve, reject);
+        Promise.resolve(inAttempt(this, fn, this.#job())).then(resolve, reject);
       }).finally(() => (this.#pending.jobEnded = true));
       this.#steps.mustRead = true; // A step that begins after the job has returned must ask the board, because the lease may be over.
       const encoded = this.#acceptResult(result);
@@ -238,7 +261,7 @@ export class Attempt {
 
   #noteCall(kind: "step" | "wait", name: string): void {
     if (!this.#onLateCall) return;
-    const isExcused = this.#pending.hasFailure || currentStep.getStore(); // A step that has lost a race may have inner steps.
+    const isExcused = this.#pending.hasFailure || comesFromStep(this.lease); // A step that has lost a race may have inner steps.
     if (!isExcused) this.#onLateCall(`the job returned before its ${kind} ${name} began: ${AWAIT_THE_CALL}`);
   }
 
@@ -326,7 +349,7 @@ export class Attempt {
   }
 
   /** Most jobs write no files, so the directory is made when a job asks for it. */
-  #makeOutputDir(): string {
+  makeOutputDir(): string {
     if (this.#closed) throw failure("no_lease", `the job of ${this.lease.grant.key} has ended`, "await whatever writes its files");
     this.#outputDir ??= mkdtempSync(join(tmpdir(), "raftboard-outputs-"));
     return this.#outputDir;
@@ -370,7 +393,7 @@ export class Attempt {
   #job(): Job<never> {
     const { grant, session, job } = this.lease;
     const { key, attempt, lease, needs = [], input_warnings: inputWarnings = [] } = grant;
-    const members: Omit<Job<never>, "outputDir"> = {
+    const members: EagerMembers = {
       key,
       attempt,
       lease,
@@ -404,7 +427,7 @@ export class Attempt {
         return (await session.send("GET", `keys/${ref}`, { signal: job.signal, persists: () => !this.lease.loss })).value;
       },
     };
-    const whole = withOutputDir(members, () => this.#makeOutputDir());
+    const whole = withLazyMembers(members, this);
     const onHandle = () => (this.#steps.mustRead = true); // With the lease, other code can store steps too.
     return guidedJob(whole, (message) => this.#steps.complain(message), onHandle);
   }

@@ -1,16 +1,17 @@
 // The class Board, which has the package's public methods. It checks their arguments, and leaves most of the work to other modules.
 import { setting } from "./access.js";
-import { type Attempt, currentAttempt } from "./attempt.js";
+import type { Attempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
+import { currentAttempt } from "./context.js";
 import { deleteMatching, warnOfKeysBelow } from "./deleting.js";
-import { failure, hasCode, RaftboardError } from "./errors.js";
+import { failure, hasCode, Permanent, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
 import { refuseLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
 import { checkHidden } from "./hidden-files.js";
 import { rethrowWithMethod, rethrowWithOptions, rethrowWithVersion, withHint } from "./hints.js";
 import { inheritedWaits } from "./inherited-waits.js";
-import { asChildIfAsking, childMembers, inheritedLease, nameCall, sendPost } from "./job-posts.js";
+import { asChildIfAsking, attemptOf, childMembers, inheritedLease, nameCall, type Poster, posterWith, sendPost } from "./job-posts.js";
 import { encode } from "./json.js";
 import { inTurn } from "./key-turns.js";
 import { listing, refusing } from "./listing.js";
@@ -36,6 +37,8 @@ const CONTENDED =
   "nothing was written, because other writers changed the key four times: call mutate again, " +
   "let every writer take turns with board.lock(key, () => board.mutate(key, change)), give each writer its own key, or use append";
 const LONGEST_WAIT_MS = 3_600_000;
+const WHOSE_CALL = "the client of connect() cannot tell which job makes a call";
+const OWN_TOOLS = `${WHOSE_CALL}: get the tools inside the job, with \`await job.board.tools()\``;
 
 type Abortable = { signal?: AbortSignal };
 type MutateOptions<T> = Omit<api.WriteOptions, "idempotencyKey"> & { default?: T };
@@ -65,6 +68,14 @@ export function connect(options: api.ConnectOptions = {}): Promise<Board> {
   );
 }
 
+/** What the constructor of Board gets in place of options, to make the client of one attempt. */
+class Binding {
+  constructor(
+    readonly outer: Board,
+    readonly attempt: Attempt,
+  ) {}
+}
+
 function checkText(argument: unknown, example: string): void {
   if (typeof argument !== "string") throw new TypeError(`a string is missing: write the call like \`await board.${example}\``);
 }
@@ -85,6 +96,8 @@ function checkText(argument: unknown, example: string): void {
 export class Board {
   readonly #session: Session;
   readonly #namedAgent: string | undefined;
+  /** The attempt that this client is bound to, if it is a `job.board`. */
+  readonly #bound: Attempt | undefined;
   /**
    * The calls of postTo in a job whose outcome is unknown. It maps the idempotency key of each to the name that `nameCall` gave the call,
    * because a repeat must send the same name.
@@ -102,6 +115,12 @@ export class Board {
   }
 
   constructor(options: api.ConnectOptions = {}) {
+    if (options instanceof Binding) {
+      this.#session = options.outer.#session;
+      this.#namedAgent = options.outer.#namedAgent;
+      this.#bound = options.attempt;
+      return;
+    }
     if (typeof options !== "object") throw new TypeError('give the settings as an object, as in connect({ url: "http://127.0.0.1:8972" })');
     refuseUnknownOptions("connect", options);
     this.#session = new Session(options);
@@ -371,7 +390,7 @@ export class Board {
       });
     }
     refuseUnknownOptions("post", options);
-    const posted = await this.#betweenWaits(() => this.#post(key, value, options));
+    const posted = await this.#betweenWaits(options, () => this.#post(key, value, options));
     postedKeys.set(posted, [key]);
     return posted;
   }
@@ -379,14 +398,15 @@ export class Board {
   async #post(key: string, value: unknown, options: PostOptions): Promise<api.Posted> {
     const { lease: given, child, signal, idempotencyKey, acceptIdentical, ...item } = asChildIfAsking(options);
     const members = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined };
-    const lease = child ? await this.#leaseOfParent(options) : given;
-    const body = { ...members, ...childMembers(child, lease) };
+    const poster = child ? await this.#poster("post", { lease: given, child, signal }) : { lease: given };
+    const { lease } = poster;
+    const body = { ...members, ...childMembers(child, poster) };
     refuseLostGetters(key, value);
     return this.#sendPost<api.Posted>({ body, query: { lease }, signal, idempotencyKey }, lease, options.name).catch(rethrowWithOptions);
   }
 
   #sendPost<T>(call: Call, lease?: string, name?: string): Promise<T> {
-    return sendPost((request) => this.#send<T>("POST", "items", request), call, lease, name);
+    return sendPost((request) => this.#send<T>("POST", "items", request, attemptOf(lease)), call, lease, name);
   }
 
   /** Posts an item that is done at once, for a job that waits for its key with a timeout. The same signal again changes nothing. */
@@ -394,25 +414,26 @@ export class Board {
     checkText(key, 'postSignal("claims/paid", value)');
     refuseUnknownOptions("postSignal", options);
     refuseLostGetters(key, value);
-    return this.#betweenWaits(() => this.#sendPost({ body: { key, value, signal: true }, signal: options.signal }));
+    return this.#betweenWaits({}, () => this.#sendPost({ body: { key, value, signal: true }, signal: options.signal }));
   }
 
   /** Posts an item under a new key in the queue, and returns that key. A job that runs again gets the same key, and posts nothing. */
   async postTo(queue: string, value: unknown, options: PostToOptions = {}): Promise<string> {
     refuseUnknownOptions("postTo", options);
-    return (await this.#betweenWaits(() => this.#postTo(queue, value, options))).key;
+    return (await this.#betweenWaits(options, () => this.#postTo("postTo", queue, value, options))).key;
   }
 
-  async #postTo(queue: string, value: unknown, options: PostToOptions, more?: api.Answer): Promise<api.Answer> {
+  async #postTo(method: string, queue: string, value: unknown, options: PostToOptions, more?: api.Answer): Promise<api.Answer> {
     checkText(queue, 'postTo("emails", value)');
     encode(value); // The body would leave out an undefined value.
     const { lease: given, child, signal, idempotencyKey, ...rest } = asChildIfAsking(options);
-    const lease = await (child ? this.#leaseOfParent(options) : given === "" ? undefined : (given ?? this.#leaseOfJob(signal)));
+    const poster = await this.#poster(method, { lease: given, child, signal });
+    const { lease, step } = poster;
     const item = { ...itemJson({ ...rest, value }), to: queue };
-    const call = lease && options.name === undefined ? (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(lease, item)) : undefined;
+    const call = lease && options.name === undefined ? (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(lease, item, step)) : undefined;
     refuseLostGetters(queue, value);
     try {
-      const body = { ...item, ...more, call, ...childMembers(child, lease) };
+      const body = { ...item, ...more, call, ...childMembers(child, poster) };
       return await this.#sendPost({ body, query: { lease }, signal, idempotencyKey }, lease, options.name);
     } catch (error) {
       const keyToRepeat = hasCode(error, "unavailable") && error.details.idempotency_key;
@@ -440,8 +461,8 @@ export class Board {
     refuseUnknownOptions("postAndWait", options);
     const { timeoutMs, ...rest } = options;
     const deadline = deadlineAfter(timeoutMs);
-    const posted = await this.#betweenWaits(() => this.#postTo(queue, value, rest, { repost_removed: true }));
-    return this.#result(posted, deadline, options.signal);
+    const posted = await this.#betweenWaits(options, () => this.#postTo("postAndWait", queue, value, rest, { repost_removed: true }));
+    return this.#result(posted, deadline, options.signal, attemptOf(options.lease));
   }
 
   /**
@@ -454,8 +475,8 @@ export class Board {
     return this.#result({ key, outdated: options.outdated || undefined }, deadlineAfter(options.timeoutMs), options.signal);
   }
 
-  #result<Result>(posted: api.Answer, deadline: number, signal = this.#attempt()?.lease.job.signal): Promise<Result> {
-    return awaitResult(this.#session, posted, deadline, { signal, headers: this.#origin() });
+  #result<Result>(posted: api.Answer, deadline: number, signal?: AbortSignal, attempt = this.#attempt()): Promise<Result> {
+    return awaitResult(this.#session, posted, deadline, { signal: signal ?? attempt?.lease.job.signal, headers: this.#origin(attempt) });
   }
 
   /**
@@ -497,16 +518,17 @@ export class Board {
     }
     refuseUnknownOptions("postAll", options);
     const keys = list.map((item) => item.key);
-    const posted = await this.#betweenWaits(() => this.#postAll(list, options));
+    const posted = await this.#betweenWaits(options, () => this.#postAll(list, options));
     postedKeys.set(posted, keys);
     return posted;
   }
 
   async #postAll(list: api.Item[], options: PostAllOptions): Promise<api.Posted> {
     const { child, signal, waitMs = 0 } = options;
-    const lease = child ? await this.#leaseOfParent(options) : options.lease;
+    const poster = child ? await this.#poster("postAll", options) : { lease: options.lease };
+    const { lease } = poster;
     for (const item of list) refuseUnknownOptions("an item of postAll", item);
-    const bodies = batches(list).map((body): api.Answer => ({ ...body, ...childMembers(child, lease) }));
+    const bodies = batches(list).map((body): api.Answer => ({ ...body, ...childMembers(child, poster) }));
     for (const { key, value } of list) refuseLostGetters(key, value);
     return postList((body) => this.#sendPost({ body, query: { lease }, signal }), list, bodies, waitMs, signal);
   }
@@ -539,18 +561,18 @@ export class Board {
    */
   work<Input = unknown>(pattern: string, fn: (job: api.Job<Input>) => unknown, options: api.WorkOptions = {}): Promise<api.WorkSummary> {
     refuseUnknownOptions("work", options);
-    return new Worker(this.#session, pattern, fn, options).run();
+    return new Worker(this.#session, pattern, fn, options, (attempt) => new Board(new Binding(this, attempt) as api.ConnectOptions)).run();
   }
 
-  /** This is `job.waitFor` for code that has no `job`, such as a program that `raftboard work` has started. */
+  /** This is `job.waitFor` for a program that `raftboard work` has started. */
   waitFor<T = unknown>(name: string, keys: api.WaitKeys, options?: api.WaitOptions): Promise<api.WaitResults<T>> {
     const key = keys === undefined ? JSON.stringify(name) : "key";
-    return this.#waitsOfJob(`write \`await board.result(${key})\``).waitFor(name, keys, options);
+    return this.#waitsOfJob("waitFor", `write \`await board.result(${key})\``).waitFor(name, keys, options);
   }
 
-  /** This is `job.sleep` for code that has no `job`. */
+  /** This is `job.sleep` for a program that `raftboard work` has started. */
   sleep(name: string, ms: number): Promise<void> {
-    return this.#waitsOfJob('use setTimeout of "node:timers/promises"').sleep(name, ms);
+    return this.#waitsOfJob("sleep", 'use setTimeout of "node:timers/promises"').sleep(name, ms);
   }
 
   /**
@@ -630,6 +652,7 @@ export class Board {
 
   /**
    * Returns the tools for a model by name. `schema` wraps each JSON Schema, as `jsonSchema` of the Vercel AI SDK does.
+   * A job gets its own from `job.board`.
    *
    * @example
    * ```ts
@@ -644,28 +667,42 @@ export class Board {
   ): Promise<Record<string, api.Tool<Schema>>> {
     refuseUnknownOptions("tools", options);
     const { tools } = await this.#session.send("GET", "tools", { query: { toolsets: options.toolsets?.join() } });
-    const creator = this.#attempt(); // A library may call a tool from outside the job's asynchronous context.
+    if (this.#guessedAgent()) throw new Permanent(OWN_TOOLS);
     const tool = ({ name, description, input_schema }: api.Answer): api.Tool<Schema> => ({
       description,
       inputSchema: options.schema?.(input_schema) ?? input_schema,
-      execute: (input, call) => this.#callTool(name, input, this.#attempt() ?? creator, call?.abortSignal),
+      execute: (input, call) => this.#callTool(name, input, call?.abortSignal),
     });
     return Object.fromEntries(tools.map((one: api.Answer) => [one.name, tool(one)]));
   }
 
-  async #callTool(name: string, body: unknown, attempt?: Attempt, signal = attempt?.lease.job.signal): Promise<string> {
+  /** The attempt whose locks, messages and posts a tool would use, if only the context says so. A named agent has its own. */
+  #guessedAgent(): Attempt | undefined {
+    return this.#namedAgent ? undefined : this.#guessedAttempt();
+  }
+
+  async #callTool(name: string, body: unknown, given?: AbortSignal): Promise<string> {
+    const guessed = this.#guessedAgent();
+    if (guessed) {
+      // A model's library hands a tool's error to the model, so the job would go on without its tools.
+      this.#session.warnSeldom("tools", OWN_TOOLS);
+      guessed.complain(OWN_TOOLS);
+    }
+    const attempt = this.#attempt();
+    const signal = given ?? attempt?.lease.job.signal;
     const waits = this.#waits(attempt);
     if (waits?.ending) return waits.refuse();
     if (!this.#namedAgent && !attempt) this.#ownAgent ??= `typescript-${randomName()}`;
     const headers = { ...this.#origin(attempt), "raftboard-agent": this.#namedAgent ?? attempt?.actAsAgent() ?? this.#ownAgent ?? "" };
     const path = `tools/${name}`;
     const call = { body, headers, signal, waitMs: LONGEST_WAIT_MS, forModel: true };
-    const ofJob = !this.#namedAgent && attempt?.lease.session === this.#session;
+    const ofJob = !this.#namedAgent && attempt;
     return (await (ofJob ? attempt.callTool(path, call) : this.#session.send("POST", path, call))).text;
   }
 
   /** Frees the locks, claims and idempotency keys of this client, which otherwise expire. A process can exit without it. */
   async close(): Promise<void> {
+    if (this.#bound) return; // The worker frees what a job holds, and still needs the connections.
     // The tools have run in a loop (a session on the board) of their own. Opening it again by its nonce gives the id to delete.
     const own = this.#ownAgent && (await this.#session.send("POST", "loops", { body: { nonce: this.#ownAgent } }));
     if (own) await this.#session.send("DELETE", `loops/${own.loop}`);
@@ -673,11 +710,11 @@ export class Board {
     await this.#session.close();
   }
 
-  #send<T>(method: string, path: string, call: Call): Promise<T> {
-    const waits = method === "GET" ? undefined : this.#waits();
+  #send<T>(method: string, path: string, call: Call, attempt = this.#attempt()): Promise<T> {
+    const waits = method === "GET" ? undefined : this.#waits(attempt);
     // A suspended job must not write. Its `catch` may have taken the suspension for a failure, and would record that.
     if (waits?.ending) return waits.refuse();
-    return this.#session.send(method, path, { ...call, headers: { ...this.#origin(), ...call.headers } }) as Promise<T>;
+    return this.#session.send(method, path, { ...call, headers: { ...this.#origin(attempt), ...call.headers } }) as Promise<T>;
   }
 
   /** Whether this client uses that board. The incarnation, a board's identity, tells apart boards of the same name on two clusters. */
@@ -693,45 +730,58 @@ export class Board {
     return this.#isOn(setting("BOARD") ?? "default", setting("INCARNATION"));
   }
 
-  /** Returns the lease of the job that makes this call, if that job's item is on this board. */
-  async #leaseOfJob(signal?: AbortSignal): Promise<string | undefined> {
-    const session = this.#session;
-    const isInJob = currentAttempt.getStore() ?? setting("LEASE") ?? setting("BATCH_ITEM");
-    // A new client does not know yet whether its board is the job's, or has the same name on another cluster.
-    if (isInJob) session.incarnation ??= (await session.send("GET", `/v1/boards/${session.board}`, { signal })).incarnation || undefined;
-    if (!session.incarnation) return undefined;
-    return this.#attempt()?.lease.grant.lease ?? (this.#isInherited() ? inheritedLease() : undefined);
+  /** Says whose post this is, for one that a later attempt must recognize: a child, or an item without a key. */
+  async #poster(method: string, { lease: given, child, signal }: api.WriteOptions & api.ChildOption): Promise<Poster> {
+    const lease = given ?? this.#bound?.lease.grant.lease ?? (await this.#leaseOfProcess(method, signal));
+    if (lease) return posterWith(lease);
+    if (!child) return {};
+    throw new TypeError("only a job on this board can post a child: leave out the options child and ask, or pass { lease } of the parent");
   }
 
-  async #leaseOfParent({ lease, signal }: api.WriteOptions): Promise<string> {
-    const handle = lease ?? (await this.#leaseOfJob(signal));
-    if (handle) return handle;
-    throw new TypeError("only a job on this board can post a child: leave out the options child and ask, or pass { lease } of the parent");
+  /** The lease of the job that `raftboard work` has started this process for, if its item is on this board. */
+  async #leaseOfProcess(method: string, signal?: AbortSignal): Promise<string | undefined> {
+    const session = this.#session;
+    if (!currentAttempt.getStore() && !this.#hasInheritedJob) return undefined;
+    // A new client does not know yet whether its board is the job's, or has the same name on another cluster.
+    session.incarnation ??= (await session.send("GET", `/v1/boards/${session.board}`, { signal })).incarnation || undefined;
+    if (!session.incarnation) return undefined;
+    if (this.#guessedAttempt()) {
+      const fix = `write job.board.${method}(…), or pass { lease: job.lease }, or { lease: "" } for a post of no job`;
+      throw new Permanent(`nothing was posted, because ${WHOSE_CALL}: ${fix}`);
+    }
+    return this.#isInherited() ? inheritedLease() : undefined;
   }
 
   #waits(attempt = this.#attempt()): Waits | undefined {
     return attempt?.waits ?? (this.#hasInheritedJob && this.#isInherited() ? inheritedWaits(this.#session) : undefined);
   }
 
-  #waitsOfJob(otherwise: string): Waits {
+  #waitsOfJob(method: string, otherwise: string): Waits {
+    if (this.#guessedAttempt()) throw new Permanent(`${WHOSE_CALL}: write job.${method}(…)`);
     const waits = this.#waits();
     if (!waits) throw new TypeError(`only a job on this board can give its item back and wait: elsewhere, ${otherwise}`);
     return waits;
   }
 
   /** Runs a post of a job so that it overlaps none of the job's waits. Outside a job, it simply runs the post. */
-  async #betweenWaits<T>(post: () => Promise<T>): Promise<T> {
+  async #betweenWaits<T>({ lease }: { lease?: string }, post: () => Promise<T>): Promise<T> {
+    const attempt = attemptOf(lease) ?? this.#attempt();
     try {
-      return await (this.#waits()?.pass(post) ?? post());
+      return await (this.#waits(attempt)?.pass(post) ?? post());
     } catch (error) {
-      this.#attempt()?.waits.excuseLatePost(error);
+      attempt?.waits.excuseLatePost(error);
       throw error;
     }
   }
 
   /** The attempt whose job makes this call, if its item is on this board. */
   #attempt(): Attempt | undefined {
-    const attempt = currentAttempt.getStore();
+    return this.#bound ?? this.#guessedAttempt();
+  }
+
+  /** The attempt that the context names, unless this client is bound. It may be the wrong one, so it never gets a post or a wait. */
+  #guessedAttempt(): Attempt | undefined {
+    const attempt = this.#bound ? undefined : currentAttempt.getStore();
     return attempt && this.#isOn(attempt.lease.session.board, attempt.lease.session.incarnation) ? attempt : undefined;
   }
 

@@ -5,14 +5,15 @@ import { ARRAY_METHODS, refusing, withHidden } from "./listing.js";
 import type { Entry, Hits, Job } from "./types.js";
 
 /**
- * What a job has in BullMQ or in our Python package, and what only the board has. Other unknown members stay undefined, because loggers
- * and test frameworks look for members of their own on any object.
+ * What a job has in BullMQ or in our Python package. Other unknown members stay undefined, because loggers and test frameworks look for
+ * members of their own on any object.
  */
 const ABSENT_MEMBERS = new Set(
   `data value payload id name attempts attemptsMade updateProgress input_dir output_dir input_warnings result_of wait_for attachments files
   attach complete ack fail park discard retry release spawn wait waitForEvent waitForChildren moveToWaitingChildren getChildrenValues
-  sleepUntil moveToDelayed post postTo postAndWait append set mutate search lock`.split(/\s+/),
+  sleepUntil moveToDelayed`.split(/\s+/),
 );
+const BOARD_MEMBERS = new Set("post postTo postAll postAndWait tools append set mutate search lock".split(" "));
 const WAYS_TO_END = "return its result, or throw to fail it; Permanent parks the item, and RetryAfter puts it back";
 
 /** `complain` parks the item. `onHandle` is called when the job reads its lease or its grant. */
@@ -23,7 +24,9 @@ export function guidedJob(job: Job<never>, complain: (message: string) => never,
     if (name === Symbol.toPrimitive) complain("the function gets a job, not its input: write job.input");
     if (typeof name !== "string") return undefined;
     if (name in Object(job.input)) complain(`a job has no member ${name}: write job.input.${name}`);
-    if (ABSENT_MEMBERS.has(name)) complain(`a job has no member ${name}: it has ${Object.keys(job).join(", ")}; ${WAYS_TO_END}`);
+    if (BOARD_MEMBERS.has(name)) complain(`a job has no member ${name}: write job.board.${name}`);
+    if (ABSENT_MEMBERS.has(name))
+      complain(`a job has no member ${name}: it has ${Object.getOwnPropertyNames(job).join(", ")}; ${WAYS_TO_END}`);
     return undefined;
   };
   return new Proxy<Job<never>>(job, { get });

@@ -5,25 +5,31 @@ import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setting } from "./access.js";
+import type { Attempt } from "./attempt.js";
+import { stepOfPost } from "./context.js";
 import { failure, hasCode } from "./errors.js";
 import { isObject } from "./getters.js";
 import { withHint } from "./hints.js";
 import { decode, encode } from "./json.js";
 import type { Call } from "./session.js";
-import { currentStep } from "./steps.js";
 import type { Answer, AskOption, Attachment, ChildOption } from "./types.js";
 
 /** For each lease, how often its attempt has made each call. The inner map is keyed by the call's hash. */
 const repeats = new Map<string, Map<string, number>>();
-/** The leases of the jobs that run in this process. */
-const ownLeases = new Set<string>();
+/** The attempts that run in this process, by their leases. */
+const ownLeases = new Map<string, Attempt>();
+
+/** The job that makes a post, by its lease, and the step around the post. A post of no job has neither. */
+export type Poster = { lease?: string; step?: string };
 
 const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
 
 /** Where the processes to which a job has handed its lease count their posts. Python's _workspace.py names it in the same way. */
 const leaseDirectory = (lease: string) => join(tmpdir(), `raftboard-lease-${sha256(lease).slice(0, 32)}`);
 
-export const beginCalls = (lease: string) => ownLeases.add(lease);
+export const beginCalls = (attempt: Attempt) => ownLeases.set(attempt.lease.grant.lease, attempt);
+
+export const attemptOf = (lease = ""): Attempt | undefined => ownLeases.get(lease);
 
 export async function forgetCalls(lease: string): Promise<void> {
   repeats.delete(lease);
@@ -39,7 +45,11 @@ export function inheritedLease(): string | undefined {
   );
 }
 
-const enclosingStep = (lease: string) => currentStep.getStore() ?? (lease === setting("LEASE") ? setting("STEP") : undefined);
+export async function posterWith(lease: string): Promise<Poster> {
+  const attempt = attemptOf(lease);
+  if (attempt) return { lease, step: await stepOfPost(attempt.lease) };
+  return { lease, step: lease === setting("LEASE") ? setting("STEP") : undefined };
+}
 
 /** A question is always a child. */
 export function asChildIfAsking<Options extends AskOption & ChildOption>(options: Options): Options {
@@ -50,11 +60,10 @@ export function asChildIfAsking<Options extends AskOption & ChildOption>(options
 }
 
 /** The members that mark posted items as children. They name the enclosing step, because later runs skip a post inside a stored step. */
-export const childMembers = (child?: boolean, lease?: string): Answer => (child && lease ? { child, step: enclosingStep(lease) } : {});
+export const childMembers = (child: boolean | undefined, { step }: Poster): Answer => (child ? { child, step } : {});
 
 /** The name is a hash of the item and its step, and the number of equal calls so far. A later attempt arrives at the same names. */
-export function nameCall(lease: string, item: Answer): string {
-  const step = enclosingStep(lease) ?? "";
+export function nameCall(lease: string, item: Answer, step = ""): string {
   // A delay, the tickets of files and the order of a list may differ from one attempt to the next.
   const attachments = item.attachments?.map((file: Attachment) => [file.name, file.sha256]).sort();
   const lists = { attachments, needs: [...(item.needs ?? [])].sort(), after: [...(item.after ?? [])].sort() };

@@ -1,8 +1,8 @@
 // The steps of one attempt. A step is a named part of a job whose result the board stores, so that a later attempt can skip it.
-import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { Capture } from "./capture.js";
+import { inStep } from "./context.js";
 import { failure, hasCode, Permanent, StopWork, unstorable } from "./errors.js";
 import { type Member, restore, spell } from "./getters.js";
 import type { Journal } from "./journal.js";
@@ -17,9 +17,6 @@ const MAX_NAME_BYTES = 256;
 const CONFIRMED_MS = 100;
 const OWN_NAME = "give each step its own name, for example with the index of its loop";
 const PLAIN_DATA = "return the data that you need from the step as a plain object, and retry the item with --forget-steps";
-
-/** The name of the innermost step whose function makes a call. */
-export const currentStep = new AsyncLocalStorage<string>();
 
 /** What has happened to one name in this attempt. */
 interface Use {
@@ -88,7 +85,7 @@ export class Steps {
       if (use.forgetting) await use.forgetting;
       else if (use.returned)
         this.complain(`the step ${name} has already run in this attempt, so it would get its first result: ${OWN_NAME}`);
-      const { value, members } = await this.#obtain(name, use, () => currentStep.run(name, fn, ...args));
+      const { value, members } = await this.#obtain(name, use, () => inStep(this.lease, name, fn, args));
       use.returned = true;
       if (members === "too_large") {
         this.complain(`the getters in the result of the step "${name}" are too large to store as JSON: ${PLAIN_DATA}`);

@@ -3,6 +3,7 @@
 // A record takes its members from the generated types in openapi.ts. It picks them by name, so that a new field of the server
 // changes no public type by accident. It repeats a member only to describe it or to narrow its type.
 // test/answer-types.ts makes the compiler check that each record fits the answer that it stands for.
+import type { Board } from "./board.js";
 import type * as http from "./openapi.js";
 
 /** A JSON object of the HTTP interface. A node's /openapi.json describes its members. */
@@ -80,7 +81,7 @@ export interface Provenance {
 }
 
 export interface WriteOptions extends CallOptions, Provenance {
-  /** With `job.lease`, the write happens only while the job holds its item. */
+  /** With `job.lease`, the write happens only while the job holds its item. "" says that a post belongs to no job. */
   lease?: string;
 }
 
@@ -245,6 +246,8 @@ export interface Job<Input = unknown> {
   /** From 0 to one below the concurrency, as for choosing a GPU. */
   readonly slot: number;
   readonly lease: string;
+  /** A client that acts for this attempt, wherever it is called. Post through it, and get a model's tools from it. */
+  readonly board: Board;
   /** Holds the item's files, and those of its prerequisites below needs/KEY/, until the job ends. It is unset without files. */
   readonly inputDir: string | undefined;
   /** The files that the job leaves in this directory are attached to its result. */
@@ -282,7 +285,7 @@ export interface Job<Input = unknown> {
    * await board.post("claims/sum", [1, 2, 3]);
    * await board.work<number | number[]>("claims/**", async (job) => {
    *   if (!Array.isArray(job.input)) return job.input ** 2;
-   *   const children = job.input.map((n) => board.postTo("claims/squares", n, { child: true }));
+   *   const children = job.input.map((n) => job.board.postTo("claims/squares", n, { child: true }));
    *   return Object.values(await job.waitFor<number>("squares", children));
    * }, { untilEmpty: true });
    * console.log(await board.result("claims/sum")); // => [ 1, 4, 9 ]

@@ -1,11 +1,11 @@
 // The waits and sleeps of one attempt. If a wait is not over yet, the board suspends the item, and the wait throws Suspended to end
 // the job. The job later runs again from the top, and the same wait then returns at once.
 import { setImmediate } from "node:timers/promises";
+import { enclosingStep } from "./context.js";
 import { failedWaits, failure, hasCode, Permanent, Suspended, WaitFailed } from "./errors.js";
 import { Gate } from "./gate.js";
 import type { Journal } from "./journal.js";
 import type { Lease } from "./lease.js";
-import { currentStep } from "./steps.js";
 import { Semaphore } from "./time.js";
 import type { Answer, WaitOptions, WaitResults, WaitRow } from "./types.js";
 import { excuse, WatchedPromise } from "./unawaited.js";
@@ -141,7 +141,7 @@ export class Waits {
     if (typeof name !== "string" || !name) {
       return new Permanent(`a wait takes its name first, as in \`${isSleep ? SLEEP_EXAMPLE : WAIT_EXAMPLE}\``);
     }
-    const step = currentStep.getStore();
+    const step = enclosingStep(this.host.lease);
     if (step) return new Permanent(`the wait ${name} is inside the step ${step}, which would run twice: wait before or after that step`);
     if (this.#promises.has(name)) {
       const fix = "put the index of the loop in the name, or throw RetryAfter to poll";

@@ -2,7 +2,7 @@
 // A slot holds its leases in a loop, which is a session on the board. To drain is to claim no more, and let running jobs finish.
 import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
-import { Attempt, CLAIM_HEADERS, type Granted, type Slot } from "./attempt.js";
+import { Attempt, type BoardOf, CLAIM_HEADERS, type Granted, type Slot } from "./attempt.js";
 import { matcher } from "./backlog.js";
 import { failure, hasCode, isLeaseLost, isTransient } from "./errors.js";
 import { checkHidden } from "./hidden-files.js";
@@ -56,6 +56,7 @@ export class Worker {
     private readonly pattern: string,
     private readonly fn: (job: Job<never>) => unknown,
     private readonly options: WorkOptions,
+    private readonly boardOf: BoardOf,
   ) {
     this.#reporter = new Reporter(session);
     this.#keeper = new Keeper(session);
@@ -163,7 +164,7 @@ export class Worker {
   async #attempt({ grant, askedAt }: Granted, slot: Slot): Promise<Granted | undefined> {
     const waitsForRoom = !this.options.untilEmpty;
     const lease = new Lease(this.session, grant, this.#draining, waitsForRoom, () => this.#keeper.renewedAt(slot.loop));
-    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, this.#jobOptions);
+    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, this.#jobOptions, this.boardOf);
     this.#keeper.expect(grant.ttl_ms);
     this.#running.add(attempt);
     try {

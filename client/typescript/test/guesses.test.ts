@@ -65,7 +65,7 @@ const TOLD: [line: string, message: string][] = [
   ['await board.mutate("cache/b", (task) => (task.done = true), { default: {} })', "return the whole value"],
   ['await board.postTo("claims", 1, { attachments: ["a.txt"] })', "board.upload(paths)"],
   ['await board.postTo("plan", 1)', "give the queue another name"],
-  [worker("(job) => job.postTo"), "a job has no member postTo"],
+  [worker("(job) => job.postTo"), "write job.board.postTo"],
   ['await board.post("claims/https://a.test/?p=1", 1)', "hash"],
   ['await board.set("cache/b", 1, "EX", 60)', "its options are an object"],
   ['await board.mutate("cache/b", (list) => [...list, 1])', "default:"],

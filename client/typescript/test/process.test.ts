@@ -171,8 +171,8 @@ describe("one process", { concurrency: 12, timeout: 180_000 }, () => {
       const { board } = await freshBoard(node);
       await board.post("claims/a", "writes");
       await board.post("claims/b", "reads", { needs: ["claims/a"] });
-      const tools = await board.tools();
       const job = async (job: Job) => {
+        const tools = await job.board.tools();
         if (job.input === "reads") return tools.bb_view?.execute({ patterns: ["facts/*"] });
         await board.append("facts/a", "by the program");
         await tools.bb_append?.execute({ key: "facts/b", summary: "a finding", content: "by the model" });

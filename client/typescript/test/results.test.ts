@@ -22,7 +22,7 @@ describe("generated keys and results", { concurrency: true, timeout: 120_000 }, 
   test("a job that runs again posts nothing twice, and a skipped step hides no later post", async () => {
     const { board } = await freshBoard(node);
     await board.post("claims/parent", 1);
-    const job = async ({ step, attempt }: Job) => {
+    const job = async ({ board, step, attempt }: Job) => {
       const post = () => board.postTo("claims/child", attempt === 1 ? { a: 1, b: 2 } : { b: 2, a: 1 });
       const keys = [await step("first", post), await post()];
       if (attempt === 1) throw new Error("once more");
@@ -52,7 +52,7 @@ describe("generated keys and results", { concurrency: true, timeout: 120_000 }, 
   test("processes that were handed a job's lease post once each, and leave no files", async (t) => {
     const { board, env } = await freshBoard(node);
     await board.post("claims/parent", 1);
-    const job = async ({ lease, attempt }: Job) => {
+    const job = async ({ board, lease, attempt }: Job) => {
       await board.postTo("claims/child", 1);
       const post = () => startProgram(t, env, `await board.postTo("claims/child", 1, { lease: "${lease}" })`).exit;
       await Promise.all([post(), post()]);

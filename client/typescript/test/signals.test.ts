@@ -12,7 +12,7 @@ async function run(parent: (job: Job, board: Board, runs: number) => unknown) {
   let runs = 0;
   const inputs: unknown[] = [];
   const serve = (job: Job) => {
-    if (job.key === PARENT) return parent(job, board, ++runs);
+    if (job.key === PARENT) return parent(job, job.board, ++runs);
     inputs.push(job.input);
     return job.input;
   };

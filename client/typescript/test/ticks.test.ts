@@ -10,7 +10,7 @@ const KEY = "claims/parent";
 async function run(parent: (job: Job, board: Board) => unknown) {
   const { board, warnings } = await freshBoard(node);
   await board.post(KEY, null);
-  const serve = (job: Job) => (job.key === KEY ? parent(job, board) : job.input);
+  const serve = (job: Job) => (job.key === KEY ? parent(job, job.board) : job.input);
   await board.work("claims/*", serve, { untilEmpty: true, handleSignals: false }).catch((error) => assert.equal(error.code, "stuck"));
   return { board, warnings, outcome: await board.result(KEY, { timeoutMs: 0 }).catch(String) };
 }

@@ -34,7 +34,7 @@ async function run(parent: Parent, options: WorkOptions = {}, given?: Fresh) {
   const serve = (job: Job) => {
     if (job.key !== PARENT) return double(job);
     attempts.push(job.attempt);
-    return parent(job, board);
+    return parent(job, job.board);
   };
   await board.post(PARENT, null);
   const summary = await board.work("claims/**", serve, { ...quickly, ...options }).catch((error) => {
@@ -307,7 +307,7 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     await board.post(PARENT, 1);
     const code = `let go;
       const ended = new Promise((resolve) => (go = resolve));
-      await board.work("claims/*", () => void ended.then(() => board.postTo("claims/part", 1, { child: true })), { untilEmpty: true });
+      await board.work("claims/*", (job) => void ended.then(() => job.board.postTo("claims/part", 1, { child: true })), { untilEmpty: true });
       go();`;
     assert.deepEqual(await startProgram(t, env, code).exit, [0, null]);
   });

@@ -103,11 +103,11 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
 
   test("a job does not use up the news of another", async () => {
     const { board, command } = await withItems("a", "b");
-    const tools = await board.tools();
-    const hears = async () => /plan has changed/.test(`${await tools.bb_claims?.execute({})}`);
     const heard: boolean[] = [];
     let running = 0;
-    const job = async () => {
+    const job = async (job: Job) => {
+      const tools = await job.board.tools();
+      const hears = async () => /plan has changed/.test(`${await tools.bb_claims?.execute({})}`);
       if (++running === 2) await command("set", "plan", '"rebase"', "--as=bob");
       else await until(() => heard.length);
       heard.push(await hears(), await hears());
@@ -143,8 +143,7 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
 
   test("renewals keep a job beyond its ttl, until its time limit fails the attempt", async () => {
     const { board } = await withItems("a");
-    const tools = await board.tools();
-    const job = (job: Job) => Promise.all([tools.bb_list?.execute({}), aborted(job)]);
+    const job = async (job: Job) => Promise.all([(await job.board.tools()).bb_list?.execute({}), aborted(job)]);
     const { details } = await board.work("claims/*", job, { ...quickly, ttlMs: 3000, timeLimitMs: 4000, maxAttempts: 1 }).catch((e) => e);
     assert.deepEqual([details.code, details.summary.failed, details.parked[0].ended_by], ["stuck", 1, "time_limit"]);
   });
@@ -312,10 +311,10 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
 
   test("jobs are separate agents, each bound to its item", async () => {
     const { board, command } = await withItems("a", "b");
-    const tools = await board.tools();
-    const call = async (name: string, input: object) => `${await tools[name]?.execute(input)}`;
     const texts: string[] = [];
     const job = async (job: Job) => {
+      const tools = await job.board.tools();
+      const call = async (name: string, input: object) => `${await tools[name]?.execute(input)}`;
       await command("send", job.key, `hello ${job.input}`, "--as=bob");
       await call("bb_append", { key: "facts/x", summary: "a finding", content: `found by ${job.input}` });
       texts.push(await call("bb_lock", { paths: ["x.go"] }));
@@ -328,17 +327,16 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
       (await resultsOf(board)).map((row) => `${row.result}`),
       ["hello a,found by b", "hello b,found by a"],
     );
-    await call("bb_lock", { paths: ["y.go"] });
+    await (await board.tools()).bb_lock?.execute({ paths: ["y.go"] });
     await board.close();
     assert.deepEqual((await board.request("GET", "locks")).locks, []);
   });
 
   test("a model may finish the item itself", async () => {
     const { board } = await withItems("a", "b");
-    const tools = await board.tools();
     const summary = await board.work(
       "claims/*",
-      (job) => tools.bb_finish?.execute({ lease: job.lease, action: "complete", content: "mine" }),
+      async (job) => (await job.board.tools()).bb_finish?.execute({ lease: job.lease, action: "complete", content: "mine" }),
       quickly,
     );
     assert.deepEqual([summary.done, (await resultsOf(board))[1]?.result], [2, "mine"]);

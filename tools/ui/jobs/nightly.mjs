@@ -22,10 +22,10 @@ async function part(job) {
 
 async function night(job) {
   const numbers = await step(job, "plan", [...Array(50).keys()]);
-  const children = await Promise.all(numbers.map((n) => board.postTo("claims/night/part", n, { child: true })));
+  const children = await Promise.all(numbers.map((n) => job.board.postTo("claims/night/part", n, { child: true })));
   const parts = await job.waitFor("parts", children, { partial: true });
   const text = await step(job, "draft", `Publish ${Object.keys(parts).length} parts? ${parts.failed.length} failed.`);
-  const question = await board.postTo("claims/night/approval", text, { ask: "ann" });
+  const question = await job.board.postTo("claims/night/approval", text, { ask: "ann" });
   const answers = await job.waitFor("approval", question);
   await step(job, "publish", answers[question]);
   await job.sleep("cool-off", 30_000);

@@ -1,0 +1,59 @@
+// What the asynchronous context says about the job and the step that make a call. It is only a hint: a limiter such as p-queue starts
+// a waiting task from the one before it, so that task runs in the context of another job or step.
+import { AsyncLocalStorage } from "node:async_hooks";
+import { setImmediate } from "node:timers/promises";
+import type { Attempt } from "./attempt.js";
+import { Permanent } from "./errors.js";
+import type { Lease } from "./lease.js";
+
+type Step = { lease: Lease; name: string };
+
+export const currentAttempt = new AsyncLocalStorage<Attempt>();
+const currentStep = new AsyncLocalStorage<Step | undefined>();
+/** The steps of each attempt whose functions have not ended. */
+const runningSteps = new WeakMap<Lease, Set<Step>>();
+
+/** Runs a job. It begins outside any step, even if its worker was started inside one. */
+export function inAttempt<Job>(attempt: Attempt, fn: (job: Job) => unknown, job: Job): unknown {
+  return currentStep.run(undefined, () => currentAttempt.run(attempt, fn, job));
+}
+
+/** Runs the function of a step. */
+export async function inStep(lease: Lease, name: string, fn: (...args: never[]) => unknown, args: never[]): Promise<unknown> {
+  const step = { lease, name };
+  const running = runningSteps.getOrInsertComputed(lease, () => new Set()).add(step);
+  try {
+    return await currentStep.run(step, fn, ...args);
+  } finally {
+    running.delete(step);
+  }
+}
+
+/** Whether the caller comes from a step of this attempt, which may have ended. */
+export const comesFromStep = (lease: Lease): boolean => currentStep.getStore()?.lease === lease;
+
+/** The name of this attempt's innermost step around the caller, if that step still runs. */
+export function enclosingStep(lease: Lease): string | undefined {
+  const step = currentStep.getStore();
+  return step && runningSteps.get(lease)?.has(step) ? step.name : undefined;
+}
+
+/**
+ * The step that makes a post of this attempt. The board recognizes a repeated post by its step, so a wrong one would post twice.
+ * It throws if steps are running and the context is plainly not the caller's own.
+ */
+export async function stepOfPost(lease: Lease): Promise<string | undefined> {
+  const running = runningSteps.get(lease);
+  if (!running?.size) return undefined;
+  const name = enclosingStep(lease);
+  // A step that awaits this post cannot end before it. One that ends at once may only have passed its context to the next task.
+  if (name && running.size > 1) await setImmediate();
+  const isInStep = name && (enclosingStep(lease) || !running.size);
+  const isBesideSteps = currentAttempt.getStore()?.lease === lease && !currentStep.getStore();
+  if (isInStep || isBesideSteps) return name;
+  const [other] = running;
+  throw new Permanent(
+    `nothing was posted, because the client cannot tell whether the post is inside the step ${other?.name}, as happens under a limiter: ` +
+      'give the limiter AsyncLocalStorage.bind(task) of "node:async_hooks", or put the post into a step of its own inside the task',
+  );
+}
