@@ -191,12 +191,6 @@ func (l *Lease) complete(ctx context.Context, done Done) (*boardpb.Result, error
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
 }
 
-// The pause of an item that fails again and again: at once it would only fail once more.
-const (
-	firstRetry   = time.Second
-	longestRetry = 5 * time.Minute
-)
-
 // RetryAfter is how long the item is best left alone when this attempt fails: 1 s after the first one, twice
 // as long after each further one, at most 5 min.
 func (l *Lease) RetryAfter() time.Duration {

@@ -218,7 +218,7 @@ func (o *fileOutage) add(grantedAt time.Time) (delay time.Duration, begins bool)
 	}
 	o.wasted += time.Since(grantedAt)
 	age := time.Since(o.since)
-	byAge := min(age, longestRetry)
+	byAge := min(age, 5*time.Minute)
 	byWaste := min(2*o.wasted, 2*age, time.Hour)
 	delay = max(2*time.Second, byAge, byWaste).Round(time.Second)
 	o.until = time.Now().Add(delay)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/advice"
 )
 
 // Input returns the value with which the item was posted, or nil if it was not posted. The value is JSON, so decode it with
@@ -75,7 +76,4 @@ func (l *Lease) GiveBack(ctx context.Context) (*boardpb.Result, error) {
 
 // RetryAfterAttempts is [Lease.RetryAfter] for a caller that has only the number of an item's attempts. The delay doubles with each
 // attempt, up to a limit.
-func RetryAfterAttempts(attempts uint32) time.Duration {
-	failed := min(max(attempts, 1)-1, 16)
-	return min(firstRetry<<failed, longestRetry)
-}
+func RetryAfterAttempts(attempts uint32) time.Duration { return advice.Pause(attempts) }

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"raftboard/client/worker/workpath"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/advice"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -167,7 +167,7 @@ func (e *StuckError) Error() string {
 	}
 	text := fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d stuck", e.Pattern, e.Parked, e.Stuck)
 	if e.Stranded != nil {
-		stranded := workpath.StrandedText(e.Stranded) + "; start one on Linux, or attach the files under other names"
+		stranded := advice.Stranded(e.Stranded) + "; start one on Linux, or attach the files under other names"
 		if e.Parked+e.Stuck == 0 {
 			return stranded
 		}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"raftboard/client/worker/workerlimit"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/advice"
 )
 
 // checkRetryFor refuses a RetryFor that is out of range, or that another option contradicts.
@@ -47,12 +47,12 @@ func (w *worker) warnOfNamespaceLimits() error {
 	if survivable(err) {
 		return err
 	}
-	for _, ns := range workerlimit.Namespaces(w.opts.Pattern, described.GetHead().GetSettings()) {
+	for _, ns := range advice.Namespaces(w.opts.Pattern, described.GetHead().GetSettings()) {
 		var paused time.Duration
 		for attempt := uint32(1); attempt < ns.MaxAttempts && paused < w.opts.RetryFor; attempt++ {
 			paused += RetryAfterAttempts(attempt)
 		}
-		if paused < w.opts.RetryFor {
+		if ns.MaxAttempts > 0 && paused < w.opts.RetryFor {
 			text := fmt.Sprintf("the namespace %s has max_attempts %d, which parks a failing item after %v of pauses instead of %v; "+
 				"set it to 0 to retry for the whole time", ns.Pattern, ns.MaxAttempts, paused, w.opts.RetryFor)
 			w.warnOf(explained{text, &Error{Result: &boardpb.Result{Field: "retry_for", Message: text}}})

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"raftboard/client"
-	"raftboard/client/queuetext"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
+	"raftboard/transport/advice"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -43,7 +43,7 @@ func StillToPost(q *wirepb.QueueAnswer) (o Object) {
 	if f := q.GetFeeders(); f != nil {
 		feeders := Obj("awaited", f.Awaited, "later", f.Later, "paused", f.Paused, "parked", f.Parked, "stuck", f.Stuck, "posted_before", f.PostedBefore)
 		feeders.AddSet("patterns", f.Patterns)
-		feeders.AddSet("note", queuetext.Feeders(q))
+		feeders.AddSet("note", advice.Feeders(q))
 		o.Add("feeders", feeders)
 	}
 	return o

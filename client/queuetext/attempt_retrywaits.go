@@ -6,6 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
+	"raftboard/transport/advice"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -13,11 +14,7 @@ import (
 // each item is held back, so that an outage does not park the items.
 func Waiting(w *wirepb.RetryWait) string {
 	if w.RidesOut {
-		subject := "the last attempt at " + w.Pattern + " waits"
-		if w.Items > 1 {
-			subject = fmt.Sprintf("the last attempts at %d items of %s wait", w.Items, w.Pattern)
-		}
-		return subject + " until a job succeeds or the ride-out ends in " + span(max(w.EndsInMs, 1000))
+		return advice.HeldBack(w)
 	}
 	text := w.Pattern + " has failed and is being retried"
 	if w.Items > 1 {

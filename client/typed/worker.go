@@ -10,9 +10,9 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/typed/internal/roundtrip"
-	"raftboard/client/worker/workerlimit"
 	"raftboard/fsm/marktext"
 	"raftboard/internal/platform"
+	"raftboard/transport/advice"
 )
 
 // WorkOptions are those of package client, with two other defaults. Without MaxAttempts, an item is parked after three
@@ -65,7 +65,7 @@ func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(
 		described, _, err := b.board.Describe(ctx, client.ReadOptions{})
 		// Only an outage is retried. Any other error is ignored here, because the first claim meets it too and reports it.
 		if !isOutage(err) {
-			opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
+			opts.MaxAttempts = advice.AttemptLimit(opts.Pattern, described.GetHead().GetSettings())
 			break
 		}
 		opts.OnError(err)

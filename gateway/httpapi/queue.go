@@ -40,7 +40,7 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/queues", id: "setQueueRule", summary: "Pause, resume, limit, open or finish a queue",
 			handler: handle(setRule), answer: "outcome changed:int replayed?:bool rules?:[Rule]"},
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
-			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int stranded?:Stranded rules?:[Rule] sums?:{number} owed?:int feeders?:Feeders withdrawn?:Withdrawn"},
+			handler: handle(getQueue), answer: queueShape},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results; all_done on the first page says whether all are",
 			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool" +
 				" all_done?:bool counts?:Counts owed?:int feeders?:Feeders withdrawn?:Withdrawn note?"},
@@ -63,6 +63,9 @@ func queueRoutes() group {
 		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing sums?:{number}" + files + marks,
 	}}
 }
+
+const queueShape = "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int stranded?:Stranded rules?:[Rule] " +
+	"sums?:{number} owed?:int feeders?:Feeders withdrawn?:Withdrawn"
 
 type newItem struct {
 	Key         string           `json:"key" doc:"A key in a leased namespace."`
@@ -193,11 +196,17 @@ func getQueue(q *request, in *struct {
 	if isWait := in.Feeders != nil; isWait {
 		_ = q.board.LendBudget(q.ctx, got) // the next poll tries again
 	}
-	o := jsonform.Obj("rev", read.Rev, "counts", jsonform.Counts(got.Counts), "stuck", got.Stuck, "parked", q.claimsJSON(got.Parked, read.TMs))
+	var sums jsonform.Object
 	if in.Sums {
-		o.Add("sums", jsonform.Sums(got.Sums))
+		sums.Add("sums", jsonform.Sums(got.Sums))
 	}
-	return append(o, jsonform.QueueSteering(got)...), nil
+	return q.queueJSON(got, read, sums), nil
+}
+
+// queueJSON has the shape queueShape. sums has that member, if it was asked for.
+func (q *request) queueJSON(got *wirepb.QueueAnswer, read client.Read, sums jsonform.Object) jsonform.Object {
+	o := jsonform.Obj("rev", read.Rev, "counts", jsonform.Counts(got.Counts), "stuck", got.Stuck, "parked", q.claimsJSON(got.Parked, read.TMs))
+	return slices.Concat(o, sums, jsonform.QueueSteering(got))
 }
 
 func listResults(q *request, in *struct {

@@ -7,6 +7,7 @@ import (
 	"raftboard/client"
 	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/advice"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -46,10 +47,10 @@ func (q *request) awaitResults(pattern string, ms *millis) (*wirepb.QueueAnswer,
 			field = "feeders"
 		}
 		return nil, refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Field: field, Counts: queue.Counts, Open: queue.Open,
-			Message: queuetext.Join(message, queuetext.Owed(queue), queuetext.Feeders(queue)), Hint: hint})
+			Message: queuetext.Join(message, advice.Owed(queue), advice.Feeders(queue)), Hint: hint})
 	case unfinished+queue.Counts.GetDone() == 0:
 		return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "pattern",
-			Message: queuetext.Join("no item on the board matches "+pattern, queuetext.Feeders(queue)),
+			Message: queuetext.Join("no item on the board matches "+pattern, advice.Feeders(queue)),
 			Hint:    "check the pattern; without wait_ms, the answer counts the items that were removed"})
 	}
 	return queue, nil

@@ -17,6 +17,7 @@ import (
 	"raftboard/internal/budgettext"
 	"raftboard/internal/fence"
 	"raftboard/internal/nextstep"
+	"raftboard/transport/advice"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -139,7 +140,7 @@ func describeCounts(queue *wirepb.QueueAnswer) string {
 		text += fmt.Sprintf("; %d assigned to others", queue.GetForOthers())
 	}
 	if queue.GetOwed() > 0 {
-		text += "; " + queuetext.Owed(queue) + ", so ask your user to purge finished items or raise max_board_bytes"
+		text += "; " + advice.Owed(queue) + ", so ask your user to purge finished items or raise max_board_bytes"
 	}
 	if queue.GetOpen() {
 		text += "; the queue is open, so more work is coming"

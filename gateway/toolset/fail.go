@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"raftboard/client"
-	"raftboard/client/worker/workerlimit"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
+	"raftboard/transport/advice"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -19,7 +19,7 @@ func (a *Agent) attemptLimit(ctx context.Context, pattern string) (uint32, error
 	if errors.Is(err, client.ErrNotFound) { // the first write may create the board
 		err = nil
 	}
-	return workerlimit.Default(pattern, settings), err
+	return advice.AttemptLimit(pattern, settings), err
 }
 
 // item reads the record of one item, which is nil if there is none.

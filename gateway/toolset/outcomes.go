@@ -18,6 +18,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/fence"
+	"raftboard/transport/advice"
 	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
@@ -214,7 +215,7 @@ func patternSummary(ctx context.Context, b *client.Board, in claimsInput) (strin
 	if queue.GetStuck() > 0 {
 		summary += fmt.Sprintf("; %d of the blocked ones cannot run until you call bb_steer", queue.Stuck)
 	}
-	if feeders := queuetext.Feeders(in.feeders.last); feeders != "" {
+	if feeders := advice.Feeders(in.feeders.last); feeders != "" {
 		summary += "; " + feeders
 	}
 	if sums := describeSums(queue); len(sums) > 0 {

@@ -77,6 +77,8 @@ var Actions = map[string]Action{
 	"cancel":             {"cancel", "$1", onBoard, `POST /items/cancel with {"key":$1}`},
 	"cancel-dependents":  {"cancel", "$1 --dependents", onBoard, `POST /items/cancel with {"key":$1,"dependents":true}`},
 	"retry":              {"retry", "$1", onBoard, `POST /items/retry with {"key":$1,"status":"parked"}`},
+	"retry-all":          {"retry", "$1", onBoard, `POST /items/retry with {"pattern":$1,"status":"parked"}`},
+	"retry-all-delayed":  {"retry", "$1 --status delayed", onBoard, `POST /items/retry with {"pattern":$1,"status":"delayed"}`},
 	"retry-afresh":       {"retry", "$1 --forget-steps", onBoard, `POST /items/retry with {"key":$1,"forget_steps":true}`},
 	"retry-cancelled":    {"retry", "$1 --status cancelled", onBoard, `POST /items/retry with {"key":$1,"status":"cancelled"}`},
 	"retry-delayed":      {"retry", "$1 --status delayed", onBoard, `POST /items/retry with {"key":$1,"status":"delayed"}`},
@@ -165,6 +167,7 @@ var Actions = map[string]Action{
 	// Boards.
 	"board-list":     {"board list", "", readsCluster, "GET /v1/boards"},
 	"board-settings": {"board settings", "", readsBoard, "PUT /settings"},
+	"board-set":      {"board settings", "$1", onBoard, "PUT /settings"},
 	"keep-logs":      {"board settings", "keep_logs=1", onBoard, "PUT /settings and keep_logs"},
 	"max-rounds":     {"board settings", "max_rounds=5", onBoard, "PUT /settings and max_rounds"},
 	"stats-room":     {"stats", "[-b $1 ]--room", onBoard, "GET [/v1/boards/$1]/stats/room"},

@@ -40,6 +40,23 @@ func HTTP(w *boardpb.Wording) string {
 	})
 }
 
+// Program renders a hint for the user of a client library, who works on this board. Commands stand between backticks, and other
+// words need no quotes.
+func Program(w *boardpb.Wording, board string) string {
+	withBoard := func(_ string, wanted Flags) string {
+		if wanted&Board == 0 || board == "default" {
+			return ""
+		}
+		return " -b " + POSIX.Quote(board)
+	}
+	return POSIX.render(w, func(name string, words []word) string {
+		if a, known := Actions[name]; known && a.Command == "" {
+			return fillSlots(a.Args, words, func(text string) string { return text })
+		}
+		return "`" + POSIX.command(name, words, withBoard) + "`"
+	})
+}
+
 // HTTPFor takes the text of a hint that was rendered for a shell. If that text was made from one of the candidates, HTTPFor
 // renders that candidate with routes. Otherwise it returns the text as it is.
 func HTTPFor(text string, candidates ...*boardpb.Wording) string {

@@ -454,6 +454,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Steps
 	//	*ReadRequest_Waits
 	//	*ReadRequest_Tree
+	//	*ReadRequest_Advice
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1065,6 +1066,15 @@ func (x *ReadRequest) GetTree() *TreeQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetAdvice() *AdviceQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Advice); ok {
+			return x.Advice
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1297,6 +1307,10 @@ type ReadRequest_Tree struct {
 	Tree *TreeQuery `protobuf:"bytes,171,opt,name=tree,proto3,oneof"`
 }
 
+type ReadRequest_Advice struct {
+	Advice *AdviceQuery `protobuf:"bytes,172,opt,name=advice,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1410,6 +1424,8 @@ func (*ReadRequest_Steps) isReadRequest_Query() {}
 func (*ReadRequest_Waits) isReadRequest_Query() {}
 
 func (*ReadRequest_Tree) isReadRequest_Query() {}
+
+func (*ReadRequest_Advice) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5177,6 +5193,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Steps
 	//	*ReadResponse_Waits
 	//	*ReadResponse_Tree
+	//	*ReadResponse_Advice
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5795,6 +5812,15 @@ func (x *ReadResponse) GetTree() *TreeAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetAdvice() *AdviceAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Advice); ok {
+			return x.Advice
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -6027,6 +6053,10 @@ type ReadResponse_Tree struct {
 	Tree *TreeAnswer `protobuf:"bytes,171,opt,name=tree,proto3,oneof"`
 }
 
+type ReadResponse_Advice struct {
+	Advice *AdviceAnswer `protobuf:"bytes,172,opt,name=advice,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -6140,6 +6170,8 @@ func (*ReadResponse_Steps) isReadResponse_Answer() {}
 func (*ReadResponse_Waits) isReadResponse_Answer() {}
 
 func (*ReadResponse_Tree) isReadResponse_Answer() {}
+
+func (*ReadResponse_Advice) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6881,6 +6913,91 @@ func (x *QueueAnswer) GetWithdrawn() *Withdrawn {
 	return nil
 }
 
+// AdviceAnswer answers an AdviceQuery of advice.proto.
+type AdviceAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Notices       []*Notice              `protobuf:"bytes,1,rep,name=notices,proto3" json:"notices,omitempty"`
+	Start         *StartAdvice           `protobuf:"bytes,2,opt,name=start,proto3" json:"start,omitempty"` // for ASK_START; the rest is for ASK_IDLE
+	Verdict       Verdict                `protobuf:"varint,3,opt,name=verdict,proto3,enum=raftboard.v1.Verdict" json:"verdict,omitempty"`
+	AskAgainMs    int64                  `protobuf:"varint,4,opt,name=ask_again_ms,json=askAgainMs,proto3" json:"ask_again_ms,omitempty"` // while the worker stays idle
+	Queue         *QueueAnswer           `protobuf:"bytes,5,opt,name=queue,proto3" json:"queue,omitempty"`                                // with until_empty, unless a job runs; it has the feeders unless the worker is to go on
+	Stuck         *StuckAdvice           `protobuf:"bytes,6,opt,name=stuck,proto3" json:"stuck,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AdviceAnswer) Reset() {
+	*x = AdviceAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AdviceAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AdviceAnswer) ProtoMessage() {}
+
+func (x *AdviceAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AdviceAnswer.ProtoReflect.Descriptor instead.
+func (*AdviceAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *AdviceAnswer) GetNotices() []*Notice {
+	if x != nil {
+		return x.Notices
+	}
+	return nil
+}
+
+func (x *AdviceAnswer) GetStart() *StartAdvice {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *AdviceAnswer) GetVerdict() Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return Verdict_VERDICT_UNSPECIFIED
+}
+
+func (x *AdviceAnswer) GetAskAgainMs() int64 {
+	if x != nil {
+		return x.AskAgainMs
+	}
+	return 0
+}
+
+func (x *AdviceAnswer) GetQueue() *QueueAnswer {
+	if x != nil {
+		return x.Queue
+	}
+	return nil
+}
+
+func (x *AdviceAnswer) GetStuck() *StuckAdvice {
+	if x != nil {
+		return x.Stuck
+	}
+	return nil
+}
+
 // Withdrawn counts the items of a pattern whose results or saved work no longer stand (feature level 7).
 type Withdrawn struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -6898,7 +7015,7 @@ type Withdrawn struct {
 
 func (x *Withdrawn) Reset() {
 	*x = Withdrawn{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6910,7 +7027,7 @@ func (x *Withdrawn) String() string {
 func (*Withdrawn) ProtoMessage() {}
 
 func (x *Withdrawn) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6923,7 +7040,7 @@ func (x *Withdrawn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Withdrawn.ProtoReflect.Descriptor instead.
 func (*Withdrawn) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Withdrawn) GetOutdated() uint64 {
@@ -6980,7 +7097,7 @@ type Stranded struct {
 
 func (x *Stranded) Reset() {
 	*x = Stranded{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6992,7 +7109,7 @@ func (x *Stranded) String() string {
 func (*Stranded) ProtoMessage() {}
 
 func (x *Stranded) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7005,7 +7122,7 @@ func (x *Stranded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stranded.ProtoReflect.Descriptor instead.
 func (*Stranded) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Stranded) GetItems() uint64 {
@@ -7045,7 +7162,7 @@ type Feeders struct {
 
 func (x *Feeders) Reset() {
 	*x = Feeders{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7057,7 +7174,7 @@ func (x *Feeders) String() string {
 func (*Feeders) ProtoMessage() {}
 
 func (x *Feeders) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7070,7 +7187,7 @@ func (x *Feeders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Feeders.ProtoReflect.Descriptor instead.
 func (*Feeders) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Feeders) GetAwaited() uint64 {
@@ -7136,7 +7253,7 @@ type ResultsAnswer struct {
 
 func (x *ResultsAnswer) Reset() {
 	*x = ResultsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7148,7 +7265,7 @@ func (x *ResultsAnswer) String() string {
 func (*ResultsAnswer) ProtoMessage() {}
 
 func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7161,7 +7278,7 @@ func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
 func (*ResultsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ResultsAnswer) GetItems() []*ItemResult {
@@ -7212,7 +7329,7 @@ type RemovedCount struct {
 
 func (x *RemovedCount) Reset() {
 	*x = RemovedCount{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7224,7 +7341,7 @@ func (x *RemovedCount) String() string {
 func (*RemovedCount) ProtoMessage() {}
 
 func (x *RemovedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7237,7 +7354,7 @@ func (x *RemovedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedCount.ProtoReflect.Descriptor instead.
 func (*RemovedCount) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RemovedCount) GetAtLeast() uint64 {
@@ -7301,7 +7418,7 @@ type ItemResult struct {
 
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7313,7 +7430,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7326,7 +7443,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -7551,7 +7668,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7563,7 +7680,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7576,7 +7693,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -7620,7 +7737,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7632,7 +7749,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7645,7 +7762,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -7705,7 +7822,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7717,7 +7834,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7730,7 +7847,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -7850,7 +7967,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7862,7 +7979,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7875,7 +7992,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Room) GetBoardBytes() uint64 {
@@ -7943,7 +8060,7 @@ type RoomUse struct {
 
 func (x *RoomUse) Reset() {
 	*x = RoomUse{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7955,7 +8072,7 @@ func (x *RoomUse) String() string {
 func (*RoomUse) ProtoMessage() {}
 
 func (x *RoomUse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7968,7 +8085,7 @@ func (x *RoomUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
 func (*RoomUse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *RoomUse) GetPrincipal() string {
@@ -8032,7 +8149,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8044,7 +8161,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8057,7 +8174,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -8104,7 +8221,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8116,7 +8233,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8129,7 +8246,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -8200,7 +8317,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8212,7 +8329,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8225,7 +8342,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -8266,7 +8383,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8278,7 +8395,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8291,7 +8408,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -8327,7 +8444,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8339,7 +8456,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8352,7 +8469,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *BoardRow) GetName() string {
@@ -8448,7 +8565,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8460,7 +8577,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8473,7 +8590,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -8561,7 +8678,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8573,7 +8690,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8586,7 +8703,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -8737,7 +8854,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8749,7 +8866,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8762,7 +8879,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -8820,7 +8937,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8832,7 +8949,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8845,7 +8962,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -8899,7 +9016,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8911,7 +9028,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8924,7 +9041,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -8987,7 +9104,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8999,7 +9116,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9012,7 +9129,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -9054,7 +9171,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9066,7 +9183,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9079,7 +9196,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -9155,7 +9272,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9167,7 +9284,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9180,7 +9297,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -9208,7 +9325,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9220,7 +9337,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9233,7 +9350,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -9271,7 +9388,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9283,7 +9400,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9296,7 +9413,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -9340,7 +9457,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9352,7 +9469,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9365,7 +9482,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -9411,7 +9528,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9423,7 +9540,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9436,7 +9553,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -9498,7 +9615,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9510,7 +9627,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9523,7 +9640,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -9551,7 +9668,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9563,7 +9680,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9576,7 +9693,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -9619,7 +9736,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9631,7 +9748,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9644,7 +9761,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -9746,7 +9863,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9758,7 +9875,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9771,7 +9888,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 type SessionResponse struct {
@@ -9799,7 +9916,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9811,7 +9928,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9824,7 +9941,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -9928,7 +10045,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9940,7 +10057,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9953,7 +10070,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -9991,7 +10108,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10003,7 +10120,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10016,7 +10133,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -10144,7 +10261,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10156,7 +10273,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10169,7 +10286,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -10307,7 +10424,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10319,7 +10436,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10332,7 +10449,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -10360,7 +10477,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10372,7 +10489,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10385,7 +10502,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -10415,7 +10532,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10427,7 +10544,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10440,7 +10557,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -10480,7 +10597,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10492,7 +10609,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10505,7 +10622,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -10524,7 +10641,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10536,7 +10653,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10549,7 +10666,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -10571,7 +10688,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10583,7 +10700,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10596,7 +10713,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -10636,7 +10753,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10648,7 +10765,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10661,7 +10778,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -10682,7 +10799,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10694,7 +10811,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10707,7 +10824,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -10747,7 +10864,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10759,7 +10876,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10772,7 +10889,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -10861,7 +10978,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10873,7 +10990,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10886,7 +11003,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -10947,7 +11064,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10959,7 +11076,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10972,7 +11089,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -10993,7 +11110,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11005,7 +11122,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11018,7 +11135,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -11051,7 +11168,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11063,7 +11180,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11076,7 +11193,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -11111,7 +11228,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11123,7 +11240,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11136,7 +11253,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -11274,7 +11391,7 @@ type MemoryBudget struct {
 
 func (x *MemoryBudget) Reset() {
 	*x = MemoryBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11286,7 +11403,7 @@ func (x *MemoryBudget) String() string {
 func (*MemoryBudget) ProtoMessage() {}
 
 func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11299,7 +11416,7 @@ func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
 func (*MemoryBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *MemoryBudget) GetBudgetBytes() uint64 {
@@ -11368,7 +11485,7 @@ type DiskBudget struct {
 
 func (x *DiskBudget) Reset() {
 	*x = DiskBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11380,7 +11497,7 @@ func (x *DiskBudget) String() string {
 func (*DiskBudget) ProtoMessage() {}
 
 func (x *DiskBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11393,7 +11510,7 @@ func (x *DiskBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskBudget.ProtoReflect.Descriptor instead.
 func (*DiskBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *DiskBudget) GetBudgetBytes() uint64 {
@@ -11501,7 +11618,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11513,7 +11630,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11526,7 +11643,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *NodeState) GetId() string {
@@ -11828,7 +11945,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11840,7 +11957,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11853,7 +11970,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RoundTrip) GetNodeId() string {
@@ -11896,7 +12013,7 @@ type BackupState struct {
 
 func (x *BackupState) Reset() {
 	*x = BackupState{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11908,7 +12025,7 @@ func (x *BackupState) String() string {
 func (*BackupState) ProtoMessage() {}
 
 func (x *BackupState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11921,7 +12038,7 @@ func (x *BackupState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupState.ProtoReflect.Descriptor instead.
 func (*BackupState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *BackupState) GetEveryMs() int64 {
@@ -12002,7 +12119,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12014,7 +12131,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12027,7 +12144,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 type NodesResponse struct {
@@ -12039,7 +12156,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12051,7 +12168,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12064,7 +12181,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -12083,7 +12200,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12095,7 +12212,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12108,7 +12225,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *AddRequest) GetName() string {
@@ -12127,7 +12244,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12139,7 +12256,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12152,7 +12269,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -12172,7 +12289,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12184,7 +12301,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12197,7 +12314,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -12223,7 +12340,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12235,7 +12352,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12248,7 +12365,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -12267,7 +12384,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12279,7 +12396,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12292,7 +12409,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -12311,7 +12428,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12323,7 +12440,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12336,7 +12453,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -12355,7 +12472,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12367,7 +12484,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12380,7 +12497,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -12399,7 +12516,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12411,7 +12528,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12424,7 +12541,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -12443,7 +12560,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12455,7 +12572,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12468,7 +12585,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -12487,7 +12604,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12499,7 +12616,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12512,7 +12629,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -12535,7 +12652,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12547,7 +12664,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12560,7 +12677,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -12611,7 +12728,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12623,7 +12740,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12636,7 +12753,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -12683,7 +12800,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12695,7 +12812,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12708,7 +12825,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -12729,7 +12846,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12741,7 +12858,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12754,7 +12871,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -12786,7 +12903,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12798,7 +12915,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12811,7 +12928,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 type MembersResponse struct {
@@ -12832,7 +12949,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12844,7 +12961,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12857,7 +12974,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -12941,7 +13058,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12953,7 +13070,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12966,7 +13083,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -13003,7 +13120,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13015,7 +13132,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13028,7 +13145,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -13083,7 +13200,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13095,7 +13212,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13108,7 +13225,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -13185,7 +13302,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13197,7 +13314,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13210,7 +13327,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -13245,7 +13362,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13257,7 +13374,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13270,7 +13387,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -13306,7 +13423,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13318,7 +13435,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13331,7 +13448,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -13373,7 +13490,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13385,7 +13502,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13398,7 +13515,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -13438,7 +13555,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13450,7 +13567,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13463,7 +13580,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -13521,7 +13638,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13533,7 +13650,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13546,7 +13663,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -13593,7 +13710,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13605,7 +13722,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13618,7 +13735,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -13638,7 +13755,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13650,7 +13767,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13663,7 +13780,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -13689,7 +13806,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13701,7 +13818,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13714,7 +13831,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -13734,7 +13851,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13746,7 +13863,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13759,7 +13876,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -13785,7 +13902,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13797,7 +13914,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13810,7 +13927,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -13831,7 +13948,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[154]
+	mi := &file_transport_pb_service_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13843,7 +13960,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[154]
+	mi := &file_transport_pb_service_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13856,7 +13973,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{154}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -13889,7 +14006,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[155]
+	mi := &file_transport_pb_service_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13901,7 +14018,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[155]
+	mi := &file_transport_pb_service_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13914,7 +14031,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{155}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *NodeStatusRequest) GetUptimeMs() int64 {
@@ -13933,7 +14050,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[156]
+	mi := &file_transport_pb_service_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13945,7 +14062,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[156]
+	mi := &file_transport_pb_service_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13958,7 +14075,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{156}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -13972,7 +14089,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x17transport/pb/tree.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x19transport/pb/advice.proto\x1a\x17transport/pb/tree.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -13984,7 +14101,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
-	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xed\x19\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xa3\x1a\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -14056,7 +14173,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vattachments\x18\x87\x01 \x01(\v2\x1e.raftboard.v1.AttachmentsQueryH\x00R\vattachments\x121\n" +
 	"\x05steps\x18\x88\x01 \x01(\v2\x18.raftboard.v1.StepsQueryH\x00R\x05steps\x121\n" +
 	"\x05waits\x18\xaa\x01 \x01(\v2\x18.raftboard.v1.WaitsQueryH\x00R\x05waits\x12.\n" +
-	"\x04tree\x18\xab\x01 \x01(\v2\x17.raftboard.v1.TreeQueryH\x00R\x04treeB\a\n" +
+	"\x04tree\x18\xab\x01 \x01(\v2\x17.raftboard.v1.TreeQueryH\x00R\x04tree\x124\n" +
+	"\x06advice\x18\xac\x01 \x01(\v2\x19.raftboard.v1.AdviceQueryH\x00R\x06adviceB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"\x84\x01\n" +
@@ -14356,7 +14474,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xe9\x1a\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xa0\x1b\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -14428,7 +14546,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vattachments\x18\x87\x01 \x01(\v2\x1f.raftboard.v1.AttachmentsAnswerH\x00R\vattachments\x122\n" +
 	"\x05steps\x18\x88\x01 \x01(\v2\x19.raftboard.v1.StepsAnswerH\x00R\x05steps\x122\n" +
 	"\x05waits\x18\xaa\x01 \x01(\v2\x19.raftboard.v1.WaitsAnswerH\x00R\x05waits\x12/\n" +
-	"\x04tree\x18\xab\x01 \x01(\v2\x18.raftboard.v1.TreeAnswerH\x00R\x04treeB\b\n" +
+	"\x04tree\x18\xab\x01 \x01(\v2\x18.raftboard.v1.TreeAnswerH\x00R\x04tree\x125\n" +
+	"\x06advice\x18\xac\x01 \x01(\v2\x1a.raftboard.v1.AdviceAnswerH\x00R\x06adviceB\b\n" +
 	"\x06answer\"\xa0\x02\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -14504,7 +14623,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\afeeders\x18\t \x01(\v2\x15.raftboard.v1.FeedersR\afeeders\x122\n" +
 	"\bstranded\x18\n" +
 	" \x01(\v2\x16.raftboard.v1.StrandedR\bstranded\x125\n" +
-	"\twithdrawn\x18\v \x01(\v2\x17.raftboard.v1.WithdrawnR\twithdrawn\"\xe7\x01\n" +
+	"\twithdrawn\x18\v \x01(\v2\x17.raftboard.v1.WithdrawnR\twithdrawn\"\xa4\x02\n" +
+	"\fAdviceAnswer\x12.\n" +
+	"\anotices\x18\x01 \x03(\v2\x14.raftboard.v1.NoticeR\anotices\x12/\n" +
+	"\x05start\x18\x02 \x01(\v2\x19.raftboard.v1.StartAdviceR\x05start\x12/\n" +
+	"\averdict\x18\x03 \x01(\x0e2\x15.raftboard.v1.VerdictR\averdict\x12 \n" +
+	"\fask_again_ms\x18\x04 \x01(\x03R\n" +
+	"askAgainMs\x12/\n" +
+	"\x05queue\x18\x05 \x01(\v2\x19.raftboard.v1.QueueAnswerR\x05queue\x12/\n" +
+	"\x05stuck\x18\x06 \x01(\v2\x19.raftboard.v1.StuckAdviceR\x05stuck\"\xe7\x01\n" +
 	"\tWithdrawn\x12\x1a\n" +
 	"\boutdated\x18\x01 \x01(\x04R\boutdated\x12 \n" +
 	"\vinvalidated\x18\x02 \x01(\x04R\vinvalidated\x12\x1b\n" +
@@ -15198,7 +15325,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 157)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 158)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),             // 0: raftboard.v1.Consistency
 	(Change)(0),                  // 1: raftboard.v1.Change
@@ -15270,190 +15397,196 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*LeasesAnswer)(nil),         // 67: raftboard.v1.LeasesAnswer
 	(*LeaseRow)(nil),             // 68: raftboard.v1.LeaseRow
 	(*QueueAnswer)(nil),          // 69: raftboard.v1.QueueAnswer
-	(*Withdrawn)(nil),            // 70: raftboard.v1.Withdrawn
-	(*Stranded)(nil),             // 71: raftboard.v1.Stranded
-	(*Feeders)(nil),              // 72: raftboard.v1.Feeders
-	(*ResultsAnswer)(nil),        // 73: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),         // 74: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),           // 75: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),         // 76: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),       // 77: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),          // 78: raftboard.v1.StatsAnswer
-	(*Room)(nil),                 // 79: raftboard.v1.Room
-	(*RoomUse)(nil),              // 80: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),           // 81: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),             // 82: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),           // 83: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),         // 84: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),             // 85: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),           // 86: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),        // 87: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),          // 88: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),             // 89: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),          // 90: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),      // 91: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),         // 92: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),         // 93: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),          // 94: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),        // 95: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),            // 96: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),               // 97: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),            // 98: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),           // 99: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),       // 100: raftboard.v1.SessionRequest
-	(*Cancel)(nil),               // 101: raftboard.v1.Cancel
-	(*SessionResponse)(nil),      // 102: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),              // 103: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),         // 104: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),        // 105: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),       // 106: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),      // 107: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),          // 108: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),          // 109: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),          // 110: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),           // 111: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),             // 112: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),        // 113: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),       // 114: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),         // 115: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),        // 116: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),            // 117: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),        // 118: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),       // 119: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),         // 120: raftboard.v1.MemoryBudget
-	(*DiskBudget)(nil),           // 121: raftboard.v1.DiskBudget
-	(*NodeState)(nil),            // 122: raftboard.v1.NodeState
-	(*RoundTrip)(nil),            // 123: raftboard.v1.RoundTrip
-	(*BackupState)(nil),          // 124: raftboard.v1.BackupState
-	(*NodesRequest)(nil),         // 125: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),        // 126: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),           // 127: raftboard.v1.AddRequest
-	(*AddResponse)(nil),          // 128: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),        // 129: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),       // 130: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),       // 131: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),      // 132: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),        // 133: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),       // 134: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),      // 135: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),     // 136: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),      // 137: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),     // 138: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),      // 139: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),        // 140: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),       // 141: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),      // 142: raftboard.v1.MembersResponse
-	(*Timing)(nil),               // 143: raftboard.v1.Timing
-	(*HelloRequest)(nil),         // 144: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),        // 145: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),        // 146: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),       // 147: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),          // 148: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),         // 149: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),       // 150: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),      // 151: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),         // 152: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),        // 153: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),        // 154: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),       // 155: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),        // 156: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),       // 157: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),    // 158: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil),   // 159: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),           // 160: raftboard.board.v1.Command
-	(*pb.Result)(nil),            // 161: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),         // 162: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),         // 163: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),       // 164: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),       // 165: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),            // 166: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),           // 167: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),      // 168: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),        // 169: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),            // 170: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),         // 171: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),         // 172: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),           // 173: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),            // 174: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),           // 175: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),             // 176: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),            // 177: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),        // 178: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),            // 179: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),            // 180: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),          // 181: raftboard.v1.ReviewQuery
-	(*AttachmentsQuery)(nil),     // 182: raftboard.v1.AttachmentsQuery
-	(*StepsQuery)(nil),           // 183: raftboard.v1.StepsQuery
-	(*WaitsQuery)(nil),           // 184: raftboard.v1.WaitsQuery
-	(*TreeQuery)(nil),            // 185: raftboard.v1.TreeQuery
-	(pb.LeaseState)(0),           // 186: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 187: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 188: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 189: raftboard.board.v1.NamespaceCounts
-	(*pb.Spending)(nil),          // 190: raftboard.board.v1.Spending
-	(*pb.Ended)(nil),             // 191: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 192: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 193: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 194: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 195: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 196: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 197: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 198: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 199: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 200: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 201: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 202: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 203: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 204: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 205: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 206: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 207: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 208: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 209: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 210: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 211: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 212: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 213: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 214: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 215: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 216: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 217: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 218: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 219: raftboard.v1.StepsAnswer
-	(*WaitsAnswer)(nil),          // 220: raftboard.v1.WaitsAnswer
-	(*TreeAnswer)(nil),           // 221: raftboard.v1.TreeAnswer
-	(*pb.Entry)(nil),             // 222: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 223: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 224: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 225: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 226: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 227: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 228: raftboard.board.v1.Count
-	(*pb.Wording)(nil),           // 229: raftboard.board.v1.Wording
-	(*pb.Attachment)(nil),        // 230: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 231: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 232: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 233: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 234: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 235: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 236: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),             // 237: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 238: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 239: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 240: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 241: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 242: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 243: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 244: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 245: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 246: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 247: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 248: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 249: raftboard.board.v1.Actor
+	(*AdviceAnswer)(nil),         // 70: raftboard.v1.AdviceAnswer
+	(*Withdrawn)(nil),            // 71: raftboard.v1.Withdrawn
+	(*Stranded)(nil),             // 72: raftboard.v1.Stranded
+	(*Feeders)(nil),              // 73: raftboard.v1.Feeders
+	(*ResultsAnswer)(nil),        // 74: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),         // 75: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),           // 76: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),         // 77: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),       // 78: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),          // 79: raftboard.v1.StatsAnswer
+	(*Room)(nil),                 // 80: raftboard.v1.Room
+	(*RoomUse)(nil),              // 81: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),           // 82: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),             // 83: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),           // 84: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),         // 85: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),             // 86: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),           // 87: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),        // 88: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),          // 89: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),             // 90: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),          // 91: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),      // 92: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),         // 93: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),         // 94: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),          // 95: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),        // 96: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),            // 97: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),               // 98: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),            // 99: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),           // 100: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),       // 101: raftboard.v1.SessionRequest
+	(*Cancel)(nil),               // 102: raftboard.v1.Cancel
+	(*SessionResponse)(nil),      // 103: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),              // 104: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),         // 105: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),        // 106: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),       // 107: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),      // 108: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),          // 109: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),          // 110: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),          // 111: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),           // 112: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),             // 113: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),        // 114: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),       // 115: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),         // 116: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),        // 117: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),            // 118: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),        // 119: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),       // 120: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),         // 121: raftboard.v1.MemoryBudget
+	(*DiskBudget)(nil),           // 122: raftboard.v1.DiskBudget
+	(*NodeState)(nil),            // 123: raftboard.v1.NodeState
+	(*RoundTrip)(nil),            // 124: raftboard.v1.RoundTrip
+	(*BackupState)(nil),          // 125: raftboard.v1.BackupState
+	(*NodesRequest)(nil),         // 126: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),        // 127: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),           // 128: raftboard.v1.AddRequest
+	(*AddResponse)(nil),          // 129: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),        // 130: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),       // 131: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),       // 132: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),      // 133: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),        // 134: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),       // 135: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),      // 136: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),     // 137: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),      // 138: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),     // 139: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),      // 140: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),        // 141: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),       // 142: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),      // 143: raftboard.v1.MembersResponse
+	(*Timing)(nil),               // 144: raftboard.v1.Timing
+	(*HelloRequest)(nil),         // 145: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),        // 146: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),        // 147: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),       // 148: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),          // 149: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),         // 150: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),       // 151: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 152: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),         // 153: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),        // 154: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),        // 155: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),       // 156: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),        // 157: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),       // 158: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),    // 159: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil),   // 160: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),           // 161: raftboard.board.v1.Command
+	(*pb.Result)(nil),            // 162: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 163: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 164: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 165: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 166: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 167: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 168: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 169: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 170: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 171: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 172: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 173: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 174: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 175: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 176: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 177: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 178: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 179: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 180: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 181: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 182: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 183: raftboard.v1.AttachmentsQuery
+	(*StepsQuery)(nil),           // 184: raftboard.v1.StepsQuery
+	(*WaitsQuery)(nil),           // 185: raftboard.v1.WaitsQuery
+	(*TreeQuery)(nil),            // 186: raftboard.v1.TreeQuery
+	(*AdviceQuery)(nil),          // 187: raftboard.v1.AdviceQuery
+	(pb.LeaseState)(0),           // 188: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 189: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 190: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 191: raftboard.board.v1.NamespaceCounts
+	(*pb.Spending)(nil),          // 192: raftboard.board.v1.Spending
+	(*pb.Ended)(nil),             // 193: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 194: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 195: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 196: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 197: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 198: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 199: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 200: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 201: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 202: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 203: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 204: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 205: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 206: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 207: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 208: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 209: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 210: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 211: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 212: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 213: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 214: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 215: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 216: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 217: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 218: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 219: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 220: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 221: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 222: raftboard.v1.WaitsAnswer
+	(*TreeAnswer)(nil),           // 223: raftboard.v1.TreeAnswer
+	(*pb.Entry)(nil),             // 224: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 225: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 226: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 227: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 228: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 229: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 230: raftboard.board.v1.Count
+	(*Notice)(nil),               // 231: raftboard.v1.Notice
+	(*StartAdvice)(nil),          // 232: raftboard.v1.StartAdvice
+	(Verdict)(0),                 // 233: raftboard.v1.Verdict
+	(*StuckAdvice)(nil),          // 234: raftboard.v1.StuckAdvice
+	(*pb.Wording)(nil),           // 235: raftboard.board.v1.Wording
+	(*pb.Attachment)(nil),        // 236: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 237: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 238: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 239: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 240: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 241: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 242: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),             // 243: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 244: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 245: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 246: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 247: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 248: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 249: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 250: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 251: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 252: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 253: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 254: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 255: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	160, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	161, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	161, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	162, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	3,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	7,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -15481,18 +15614,18 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	56,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
 	60,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
 	58,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	162, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	163, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	164, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	165, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	166, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	167, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	168, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	169, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	170, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	171, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	163, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	164, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	165, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	166, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	167, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	168, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	169, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	170, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	171, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	172, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
 	42,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	172, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	173, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
 	15,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
 	18,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
 	22,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
@@ -15500,303 +15633,310 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	24,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
 	25,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
 	26,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	173, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	174, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	175, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	176, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	177, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
-	178, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
-	179, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
-	180, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	181, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	182, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	183, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
-	184, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
-	185, // 60: raftboard.v1.ReadRequest.tree:type_name -> raftboard.v1.TreeQuery
-	186, // 61: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	187, // 62: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	14,  // 63: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
-	17,  // 64: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	188, // 65: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	189, // 66: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	190, // 67: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
-	191, // 68: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	28,  // 69: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	68,  // 70: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	29,  // 71: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	29,  // 72: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	29,  // 73: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	29,  // 74: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	192, // 75: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	31,  // 76: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	33,  // 77: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	34,  // 78: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	193, // 79: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	189, // 80: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	37,  // 81: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	194, // 82: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
-	36,  // 83: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
-	29,  // 84: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	195, // 85: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	39,  // 86: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	41,  // 87: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	196, // 88: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	197, // 89: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	161, // 90: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 91: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	191, // 92: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	62,  // 93: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	63,  // 94: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	65,  // 95: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	66,  // 96: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	67,  // 97: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	76,  // 98: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	77,  // 99: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	78,  // 100: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	84,  // 101: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	99,  // 102: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	86,  // 103: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	88,  // 104: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	87,  // 105: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	95,  // 106: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	96,  // 107: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	83,  // 108: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	69,  // 109: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	73,  // 110: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 111: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	90,  // 112: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	93,  // 113: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	91,  // 114: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	92,  // 115: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	94,  // 116: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	59,  // 117: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	198, // 118: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	199, // 119: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	200, // 120: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	201, // 121: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	202, // 122: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	203, // 123: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	204, // 124: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	205, // 125: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	206, // 126: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	207, // 127: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	43,  // 128: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	208, // 129: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 130: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 131: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 132: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 133: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 134: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	38,  // 135: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	40,  // 136: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	209, // 137: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	210, // 138: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	211, // 139: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	212, // 140: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	213, // 141: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	214, // 142: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	215, // 143: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	216, // 144: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	217, // 145: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	218, // 146: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	219, // 147: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	220, // 148: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
-	221, // 149: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
-	222, // 150: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	223, // 151: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	224, // 152: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	192, // 153: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	225, // 154: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	222, // 155: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	192, // 156: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	64,  // 157: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	222, // 158: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	223, // 159: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	192, // 160: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	68,  // 161: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	223, // 162: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	193, // 163: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	226, // 164: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	227, // 165: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	189, // 166: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	223, // 167: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 168: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	228, // 169: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	72,  // 170: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	71,  // 171: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	70,  // 172: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
-	229, // 173: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
-	75,  // 174: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	74,  // 175: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	75,  // 176: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
-	192, // 177: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	192, // 178: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	193, // 179: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	227, // 180: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	230, // 181: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	230, // 182: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	231, // 183: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	228, // 184: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	229, // 185: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
-	232, // 186: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	233, // 187: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	189, // 188: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	234, // 189: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	79,  // 190: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	235, // 191: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	189, // 192: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	232, // 193: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	236, // 194: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	81,  // 195: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	80,  // 196: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	229, // 197: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	224, // 198: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	237, // 199: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 200: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	222, // 201: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	222, // 202: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	192, // 203: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	192, // 204: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	82,  // 205: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	85,  // 206: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	238, // 207: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	192, // 208: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	222, // 209: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	192, // 210: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	89,  // 211: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	98,  // 212: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	222, // 213: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	239, // 214: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	240, // 215: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	241, // 216: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	242, // 217: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	90,  // 218: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	243, // 219: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	98,  // 220: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	97,  // 221: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	226, // 222: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	228, // 223: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	227, // 224: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	229, // 225: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	244, // 226: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	245, // 227: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	223, // 228: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 229: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 230: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	101, // 231: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	100, // 232: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 233: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	61,  // 234: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	103, // 235: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	102, // 236: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	142, // 237: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 238: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	187, // 239: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	108, // 240: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	222, // 241: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	109, // 242: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	110, // 243: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	112, // 244: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	161, // 245: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	192, // 246: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	142, // 247: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	104, // 248: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	105, // 249: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	111, // 250: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	232, // 251: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	222, // 252: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	192, // 253: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	115, // 254: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	116, // 255: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	117, // 256: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	246, // 257: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	238, // 258: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	122, // 259: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 260: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	85,  // 261: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	120, // 262: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	121, // 263: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 264: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	124, // 265: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	123, // 266: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	247, // 267: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	122, // 268: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 269: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	120, // 270: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	121, // 271: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 272: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	248, // 273: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	249, // 274: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	248, // 275: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	143, // 276: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	248, // 277: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 278: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	248, // 279: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	143, // 280: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	248, // 281: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	248, // 282: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	143, // 283: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	248, // 284: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	160, // 285: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	150, // 286: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	161, // 287: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 288: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	151, // 289: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	161, // 290: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	122, // 291: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	100, // 292: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 293: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 294: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	104, // 295: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	106, // 296: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	113, // 297: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	118, // 298: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	125, // 299: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	127, // 300: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	129, // 301: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	131, // 302: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	133, // 303: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	135, // 304: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	137, // 305: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	139, // 306: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	141, // 307: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	144, // 308: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	146, // 309: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	148, // 310: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	150, // 311: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	152, // 312: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	154, // 313: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	158, // 314: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	156, // 315: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	102, // 316: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 317: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	61,  // 318: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	105, // 319: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	107, // 320: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	114, // 321: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	119, // 322: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	126, // 323: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	128, // 324: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	130, // 325: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	132, // 326: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	134, // 327: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	136, // 328: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	138, // 329: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	140, // 330: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	142, // 331: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	145, // 332: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	147, // 333: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	149, // 334: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	151, // 335: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	153, // 336: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	155, // 337: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	159, // 338: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	157, // 339: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	316, // [316:340] is the sub-list for method output_type
-	292, // [292:316] is the sub-list for method input_type
-	292, // [292:292] is the sub-list for extension type_name
-	292, // [292:292] is the sub-list for extension extendee
-	0,   // [0:292] is the sub-list for field type_name
+	174, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	175, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	176, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	177, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	178, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	179, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	180, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
+	181, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
+	182, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	183, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	184, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
+	185, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
+	186, // 60: raftboard.v1.ReadRequest.tree:type_name -> raftboard.v1.TreeQuery
+	187, // 61: raftboard.v1.ReadRequest.advice:type_name -> raftboard.v1.AdviceQuery
+	188, // 62: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	189, // 63: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	14,  // 64: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
+	17,  // 65: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	190, // 66: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	191, // 67: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	192, // 68: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
+	193, // 69: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	28,  // 70: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	68,  // 71: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	29,  // 72: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	29,  // 73: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	29,  // 74: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	29,  // 75: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	194, // 76: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	31,  // 77: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	33,  // 78: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	34,  // 79: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	195, // 80: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	191, // 81: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	37,  // 82: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	196, // 83: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	36,  // 84: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
+	29,  // 85: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	197, // 86: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	39,  // 87: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	41,  // 88: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	198, // 89: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	199, // 90: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	162, // 91: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 92: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	193, // 93: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	62,  // 94: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	63,  // 95: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	65,  // 96: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	66,  // 97: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	67,  // 98: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	77,  // 99: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	78,  // 100: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	79,  // 101: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	85,  // 102: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	100, // 103: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	87,  // 104: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	89,  // 105: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	88,  // 106: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	96,  // 107: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	97,  // 108: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	84,  // 109: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	69,  // 110: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	74,  // 111: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 112: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	91,  // 113: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	94,  // 114: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	92,  // 115: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	93,  // 116: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	95,  // 117: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	59,  // 118: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	200, // 119: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	201, // 120: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	202, // 121: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	203, // 122: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	204, // 123: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	205, // 124: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	206, // 125: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	207, // 126: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	208, // 127: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	209, // 128: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	43,  // 129: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	210, // 130: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 131: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 132: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 133: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 134: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 135: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	38,  // 136: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	40,  // 137: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	211, // 138: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	212, // 139: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	213, // 140: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	214, // 141: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	215, // 142: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	216, // 143: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	217, // 144: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	218, // 145: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	219, // 146: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	220, // 147: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	221, // 148: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	222, // 149: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	223, // 150: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
+	70,  // 151: raftboard.v1.ReadResponse.advice:type_name -> raftboard.v1.AdviceAnswer
+	224, // 152: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	225, // 153: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	226, // 154: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	194, // 155: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	227, // 156: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	224, // 157: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	194, // 158: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	64,  // 159: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	224, // 160: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	225, // 161: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	194, // 162: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	68,  // 163: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	225, // 164: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	195, // 165: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	228, // 166: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	229, // 167: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	191, // 168: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	225, // 169: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 170: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	230, // 171: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	73,  // 172: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	72,  // 173: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	71,  // 174: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
+	231, // 175: raftboard.v1.AdviceAnswer.notices:type_name -> raftboard.v1.Notice
+	232, // 176: raftboard.v1.AdviceAnswer.start:type_name -> raftboard.v1.StartAdvice
+	233, // 177: raftboard.v1.AdviceAnswer.verdict:type_name -> raftboard.v1.Verdict
+	69,  // 178: raftboard.v1.AdviceAnswer.queue:type_name -> raftboard.v1.QueueAnswer
+	234, // 179: raftboard.v1.AdviceAnswer.stuck:type_name -> raftboard.v1.StuckAdvice
+	235, // 180: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
+	76,  // 181: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	75,  // 182: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	76,  // 183: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
+	194, // 184: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	194, // 185: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	195, // 186: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	229, // 187: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	236, // 188: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	236, // 189: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	237, // 190: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	230, // 191: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	235, // 192: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
+	238, // 193: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	239, // 194: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	191, // 195: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	240, // 196: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	80,  // 197: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	241, // 198: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	191, // 199: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	238, // 200: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	242, // 201: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	82,  // 202: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	81,  // 203: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	235, // 204: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	226, // 205: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	243, // 206: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 207: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	224, // 208: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	224, // 209: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	194, // 210: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	194, // 211: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	83,  // 212: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	86,  // 213: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	244, // 214: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	194, // 215: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	224, // 216: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	194, // 217: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	90,  // 218: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	99,  // 219: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	224, // 220: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	245, // 221: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	246, // 222: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	247, // 223: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	248, // 224: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	91,  // 225: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	249, // 226: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	99,  // 227: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	98,  // 228: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	228, // 229: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	230, // 230: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	229, // 231: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	235, // 232: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	250, // 233: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	251, // 234: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	225, // 235: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 236: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 237: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	102, // 238: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	101, // 239: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 240: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	61,  // 241: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	104, // 242: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	103, // 243: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	143, // 244: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 245: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	189, // 246: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	109, // 247: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	224, // 248: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	110, // 249: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	111, // 250: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	113, // 251: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	162, // 252: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	194, // 253: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	143, // 254: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	105, // 255: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	106, // 256: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	112, // 257: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	238, // 258: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	224, // 259: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	194, // 260: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	116, // 261: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	117, // 262: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	118, // 263: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	252, // 264: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	244, // 265: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	123, // 266: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 267: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	86,  // 268: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	121, // 269: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 270: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 271: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	125, // 272: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	124, // 273: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	253, // 274: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	123, // 275: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 276: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	121, // 277: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 278: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 279: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	254, // 280: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	255, // 281: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	254, // 282: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 283: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	254, // 284: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 285: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	254, // 286: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	144, // 287: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	254, // 288: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	254, // 289: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 290: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	254, // 291: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	161, // 292: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	151, // 293: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	162, // 294: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 295: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	152, // 296: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	162, // 297: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	123, // 298: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	101, // 299: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 300: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 301: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	105, // 302: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	107, // 303: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	114, // 304: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	119, // 305: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	126, // 306: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	128, // 307: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	130, // 308: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	132, // 309: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	134, // 310: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	136, // 311: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	138, // 312: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	140, // 313: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	142, // 314: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	145, // 315: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	147, // 316: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	149, // 317: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	151, // 318: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	153, // 319: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	155, // 320: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	159, // 321: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	157, // 322: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	103, // 323: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 324: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	61,  // 325: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	106, // 326: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	108, // 327: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	115, // 328: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	120, // 329: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	127, // 330: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	129, // 331: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	131, // 332: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	133, // 333: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	135, // 334: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	137, // 335: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	139, // 336: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	141, // 337: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	143, // 338: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	146, // 339: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	148, // 340: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	150, // 341: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	152, // 342: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	154, // 343: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	156, // 344: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	160, // 345: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	158, // 346: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	323, // [323:347] is the sub-list for method output_type
+	299, // [299:323] is the sub-list for method input_type
+	299, // [299:299] is the sub-list for extension type_name
+	299, // [299:299] is the sub-list for extension extendee
+	0,   // [0:299] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -15809,6 +15949,7 @@ func file_transport_pb_service_proto_init() {
 	file_transport_pb_team_proto_init()
 	file_transport_pb_blackboard_proto_init()
 	file_transport_pb_attempts_proto_init()
+	file_transport_pb_advice_proto_init()
 	file_transport_pb_tree_proto_init()
 	file_transport_pb_waits_proto_init()
 	file_transport_pb_landing_proto_init()
@@ -15871,6 +16012,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Steps)(nil),
 		(*ReadRequest_Waits)(nil),
 		(*ReadRequest_Tree)(nil),
+		(*ReadRequest_Advice)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[58].OneofWrappers = []any{
@@ -15931,24 +16073,25 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Steps)(nil),
 		(*ReadResponse_Waits)(nil),
 		(*ReadResponse_Tree)(nil),
+		(*ReadResponse_Advice)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[76].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[97].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[77].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[98].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[99].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[100].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[101].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[102].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[102].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[103].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -15956,20 +16099,20 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[111].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[112].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 		(*ExportResponse_Files)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[134].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[135].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   157,
+			NumMessages:   158,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

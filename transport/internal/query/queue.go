@@ -22,9 +22,17 @@ func mayReadKey(b *state.Board, actor *boardpb.Actor, key string) *boardpb.Resul
 }
 
 func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	out, refused := queueOf(ctx, b, actor, q)
+	if refused == nil {
+		answer.Answer = &wirepb.ReadResponse_Queue{Queue: out}
+	}
+	return refused
+}
+
+func queueOf(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery) (*wirepb.QueueAnswer, *boardpb.Result) {
 	progress, refused := board.ProgressFor(b, q.Pattern, state.Principal(actor))
 	if refused != nil {
-		return refused
+		return nil, refused
 	}
 	out := &wirepb.QueueAnswer{Counts: progress.Counts, Stuck: progress.Stuck, ForOthers: progress.ForOthers}
 	if !KnowsAttachments(ctx) {
@@ -64,8 +72,7 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 			out.Parked = append(out.Parked, shown)
 		}
 	}
-	answer.Answer = &wirepb.ReadResponse_Queue{Queue: out}
-	return nil
+	return out, nil
 }
 
 // feedersOf counts the feeders of the pattern fed: the unfinished items whose completion will make a trigger post items into it.

@@ -165,6 +165,8 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 		answer.Answer = &wirepb.ReadResponse_Desks{Desks: listDesks(b, q.Desks)}
 	case *wirepb.ReadRequest_Queue:
 		return readQueue(ctx, b, actor, q.Queue, answer)
+	case *wirepb.ReadRequest_Advice:
+		return readAdvice(ctx, b, actor, q.Advice, answer)
 	case *wirepb.ReadRequest_Rules:
 		return readRules(b, actor, q.Rules, answer)
 	case *wirepb.ReadRequest_Endings:
@@ -461,7 +463,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results,
 		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast,
 		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs, *wirepb.ReadRequest_Runs, *wirepb.ReadRequest_Review, *wirepb.ReadRequest_Steps,
-		*wirepb.ReadRequest_Waits, *wirepb.ReadRequest_Tree:
+		*wirepb.ReadRequest_Waits, *wirepb.ReadRequest_Tree, *wirepb.ReadRequest_Advice:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE

@@ -77,6 +77,12 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(cmp.Or(q.Search.Pattern, "**"))
 	case *wirepb.ReadRequest_Queue:
 		return keys(q.Queue.Pattern)
+	case *wirepb.ReadRequest_Advice:
+		// A start may name a queue in place of a pattern. Its answer comes from the board's settings and the keys of the scope.
+		if q.Advice.GetAsk() == wirepb.AdviceQuery_ASK_START {
+			return keys()
+		}
+		return keys(q.Advice.GetPattern())
 	case *wirepb.ReadRequest_Results:
 		return keys(q.Results.Pattern)
 	case *wirepb.ReadRequest_Failures:

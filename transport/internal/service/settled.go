@@ -26,7 +26,7 @@ func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, 
 	}
 	switch request.Query.(type) {
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Why, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Tree,
-		*wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Stats, *wirepb.ReadRequest_Describe, *wirepb.ReadRequest_Triggers:
+		*wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Stats, *wirepb.ReadRequest_Describe, *wirepb.ReadRequest_Triggers, *wirepb.ReadRequest_Advice:
 		view = awaitSettled(ctx, n, view, request.Board, settleWait)
 	}
 	return view

@@ -8,13 +8,13 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/queuetext"
-	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/advice"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -78,7 +78,7 @@ func (a *app) waitExplainer(ctx context.Context, b *client.Board, pattern string
 		}
 		if queue.GetStranded() != nil && !saidStranded {
 			saidStranded = true
-			a.console.Warn("waiting: %s", workpath.StrandedText(queue.Stranded))
+			a.console.Warn("waiting: %s", advice.Stranded(queue.Stranded))
 		}
 		if queue.GetOwed() > 0 && !saidOwed {
 			saidOwed = true
@@ -86,7 +86,7 @@ func (a *app) waitExplainer(ctx context.Context, b *client.Board, pattern string
 		}
 		if queue.GetFeeders().GetAwaited() > 0 && !saidFeeders {
 			saidFeeders = true
-			a.console.Warn("waiting: %s", queuetext.Feeders(queue))
+			a.console.Warn("waiting: %s", advice.Feeders(queue))
 		}
 	}
 }

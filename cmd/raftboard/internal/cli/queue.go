@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/budgettext"
+	"raftboard/transport/advice"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -88,7 +88,7 @@ func (con *Console) OpenText(queue *wirepb.QueueAnswer) string {
 
 // OwedText says what to do about the items that triggers have yet to post.
 func (con *Console) OwedText(queue *wirepb.QueueAnswer) string {
-	return queuetext.Owed(queue) + con.Hint("; to make room: {purge-done PATTERN}, or {board-settings max_board_bytes=SIZE}")
+	return advice.Owed(queue) + con.Hint("; to make room: {purge-done PATTERN}, or {board-settings max_board_bytes=SIZE}")
 }
 
 // NoteStillToPost says what triggers will add to a queue after the command has ended.
@@ -96,7 +96,7 @@ func (con *Console) NoteStillToPost(queue *wirepb.QueueAnswer) {
 	if queue.GetOwed() > 0 {
 		con.Warn("note: %s", con.OwedText(queue))
 	}
-	if feeders := queuetext.Feeders(queue); feeders != "" {
+	if feeders := advice.Feeders(queue); feeders != "" {
 		con.Warn("note: %s", feeders)
 	}
 }

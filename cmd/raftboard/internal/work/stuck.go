@@ -8,12 +8,12 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/keynames"
-	"raftboard/client/worker/workpath"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/advice"
 )
 
 // listCauses returns a line for each item that keeps a queue from finishing. On a terminal, where d.folder is set, items
@@ -86,7 +86,7 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 		lines = append(lines, fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d %s%s", e.Pattern, e.Parked, e.Stuck, stuck, causes))
 	}
 	if e.Stranded != nil { // some items have files that no worker's disk can hold
-		lines = append(lines, workpath.StrandedText(e.Stranded))
+		lines = append(lines, advice.Stranded(e.Stranded))
 		hints = append(hints, a.console.Hint("start a worker on Linux, or attach the files under other names; {why $key} shows the names", cmp.Or(e.Stranded.Key, "KEY")))
 	}
 	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(hints, "; "), Msg: strings.Join(lines, "\n")}

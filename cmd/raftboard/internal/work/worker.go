@@ -12,13 +12,13 @@ import (
 	"golang.org/x/time/rate"
 
 	"raftboard/client"
-	"raftboard/client/worker/workerlimit"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/land"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/transport/advice"
 	"raftboard/transport/transfer"
 )
 
@@ -190,7 +190,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				line.warnOfDoubts()
 			}
 			if !c.Flags().Changed("max-attempts") {
-				opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
+				opts.MaxAttempts = advice.AttemptLimit(opts.Pattern, described.GetHead().GetSettings())
 			} else if opts.MaxAttempts == 0 && opts.RetryFor == 0 {
 				opts.MaxAttempts = boardpb.NoAttemptLimit
 			}

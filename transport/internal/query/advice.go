@@ -1,0 +1,103 @@
+package query
+
+import (
+	"context"
+	"time"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport/advice"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+// This file decides for the workers of all languages when they are finished. advice_notices.go and advice_stuck.go word what they
+// tell their users.
+
+// An adviser answers one query of one worker.
+type adviser struct {
+	advice.Worker
+	b     *state.Board
+	actor *boardpb.Actor
+}
+
+func readAdvice(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.AdviceQuery, answer *wirepb.ReadResponse) (refused *boardpb.Result) {
+	a := adviser{Worker: advice.Worker{AdviceQuery: q, Board: b.Name()}, b: b, actor: actor}
+	var out *wirepb.AdviceAnswer
+	switch q.GetAsk() {
+	case wirepb.AdviceQuery_ASK_START:
+		out = a.Start(b.Settings())
+		out.Notices = append(out.Notices, a.doubtsAtStart(out.Start.Pattern)...)
+	case wirepb.AdviceQuery_ASK_IDLE:
+		began := time.Now()
+		if out, refused = a.idle(ctx); refused != nil {
+			return refused
+		}
+		out.AskAgainMs = askAgainAfter(q.UntilEmpty, time.Since(began)).Milliseconds()
+	default:
+		return refusal.BadField("ask", "the query asks for no advice that this server knows", "ask for start or idle")
+	}
+	answer.Answer = &wirepb.ReadResponse_Advice{Advice: out}
+	return nil
+}
+
+// askAgainAfter grows with the time that an answer took, because a long queue is costly to count. A worker with until_empty has to
+// poll, since a waiting claim does not learn that another worker has finished the last item. Any other worker asks only for notices.
+func askAgainAfter(untilEmpty bool, took time.Duration) time.Duration {
+	if untilEmpty {
+		return min(500*time.Millisecond+10*took, 3*time.Second)
+	}
+	return min(30*time.Second+1000*took, 10*time.Minute)
+}
+
+func (a adviser) idle(ctx context.Context) (*wirepb.AdviceAnswer, *boardpb.Result) {
+	out := &wirepb.AdviceAnswer{Verdict: wirepb.Verdict_VERDICT_GO_ON}
+	pattern, refused := board.ItemPattern(a.b, a.Pattern)
+	// A job that runs may still post items, even if it has ended its own.
+	if refused != nil || a.Running > 0 {
+		return out, refused
+	}
+	if a.UntilEmpty {
+		if out.Queue, refused = queueOf(ctx, a.b, a.actor, &wirepb.QueueQuery{Pattern: a.Pattern}); refused != nil {
+			return nil, refused
+		}
+		out.Verdict = verdictOn(out.Queue, a.LackingStore)
+	}
+	if out.Verdict == wirepb.Verdict_VERDICT_GO_ON {
+		out.Notices = a.whyItWaits(pattern)
+		return out, nil
+	}
+	// No worker waits for feeders, so they are counted only for its last words.
+	out.Queue.Feeders = feedersOf(a.b, pattern, &wirepb.FeedersQuery{UnderItem: a.UnderItem})
+	out.Notices = a.whatIsMissing(pattern, out.Queue)
+	if out.Verdict == wirepb.Verdict_VERDICT_STUCK {
+		out.Stuck = a.explainStuck(pattern, out.Queue)
+	}
+	return out, nil
+}
+
+// verdictOn tells a worker with until_empty, and without a running job, whether it is finished.
+func verdictOn(queue *wirepb.QueueAnswer, lackingStore uint64) wirepb.Verdict {
+	counts := queue.Counts
+	// The worker cannot take the items that are assigned to others, nor the stranded ones, whose files no worker's disk can hold.
+	outOfReach := queue.ForOthers + queue.Stranded.GetItems()
+	unblocked := counts.Ready + counts.Delayed + counts.Held
+	// Blocked includes the items that triggers have yet to post.
+	hasWork := unblocked+counts.Blocked > queue.Stuck+outOfReach
+	onlySetAside := lackingStore > 0 && unblocked <= lackingStore+outOfReach
+	switch {
+	case queue.Open:
+		return wirepb.Verdict_VERDICT_GO_ON
+	case hasWork && onlySetAside:
+		return wirepb.Verdict_VERDICT_NEEDS_STORE
+	case hasWork:
+		return wirepb.Verdict_VERDICT_GO_ON
+	case parkedIn(queue)+queue.Stuck+queue.Stranded.GetItems() > 0:
+		return wirepb.Verdict_VERDICT_STUCK
+	}
+	return wirepb.Verdict_VERDICT_DONE
+}
+
+// parkedIn leaves out the cancelled items, which the protocol counts as parked too.
+func parkedIn(queue *wirepb.QueueAnswer) uint64 { return queue.Counts.Parked - queue.Counts.Cancelled }
