@@ -34,6 +34,9 @@ python_tools() {
     langgraph=1.1.3 langgraph-checkpoint=4.0.1 mcp=1.28.1 nodejs=26.10.0
 }
 
+# free_threaded_python puts Python without the GIL first on PATH, with pip and pytest. conda-forge has no LangGraph for it.
+free_threaded_python() { conda_tools free-threaded python-freethreading=3.14.3 python=3.14.7 pip=26.2.1 pytest=9.1.1; }
+
 # node_tools puts the major version of Node.js on PATH that the TypeScript client requires, unless that is there already.
 node_tools() { [[ $(node --version 2>/dev/null) == v26.* ]] || conda_tools node nodejs=26.10.0; }
 

@@ -22,8 +22,8 @@ lint)
     mypy --strict --platform "$system" --cache-dir "$cache/mypy-$system" client/python/{src/raftboard/__init__.py,backend}
   done
   ;;
-test)
-  python_tools
+test | free-threaded)
+  if [ "$1" = test ]; then python_tools; else free_threaded_python; fi
   work=$(mktemp -d) # workers keep refused results there
   trap 'rm -rf "$work"' EXIT
   (TMPDIR=$work run_tests "${@:2}")
@@ -44,7 +44,7 @@ models)
   run_tests tests/model_answers.py "${@:2}"
   ;;
 *)
-  echo "usage: tools/python.sh lint | test [PYTEST ARGUMENTS] | windows [PYTEST ARGUMENTS] | models [PYTEST ARGUMENTS]" >&2
+  echo "usage: tools/python.sh lint | test|free-threaded|windows|models [PYTEST ARGUMENTS]" >&2
   exit 2
   ;;
 esac

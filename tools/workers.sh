@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs each client outside the checkout as its page says, and runs one table of scenarios against all their workers.
 # The arguments go to go test. The tests run $RAFTBOARD_BIN, or build the program if that is not set.
+# With FREE_THREADED=1, the Python workers of Linux run on free-threaded Python.
 # With windows as the first argument, the workers run under Wine, and $RAFTBOARD_EXE is their program in the same way.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -20,6 +21,7 @@ tools/typescript.sh pack "$work" >/dev/null
 
 install_for_linux() {
   python_tools
+  [ -z "${FREE_THREADED:-}" ] || free_threaded_python
   # A git URL names a commit, so the files of this tree get a repository of their own.
   git init -q remote
   git -C remote --work-tree "$root" add client/python

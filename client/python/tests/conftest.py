@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from cluster import Cluster, forget_environment, free_addresses, program
 from relay import Relay
-from systems import IS_WINDOWS, OWN_CONSOLE
+from systems import LACKS_LIBRARIES, OWN_CONSOLE
 
 import raftboard
 from raftboard._engine import engine
@@ -17,8 +17,8 @@ from raftboard._engine import engine
 forget_environment()
 
 
-class WindowsModule(pytest.Module):
-    """tools/wine.sh cannot install these libraries. On other systems, a missing one stays an error."""
+class SkippingModule(pytest.Module):
+    """Is skipped if it needs a library that cannot be installed. Elsewhere, a missing one stays an error."""
 
     def collect(self):
         try:
@@ -30,7 +30,7 @@ class WindowsModule(pytest.Module):
 
 
 def pytest_pycollect_makemodule(module_path, parent):
-    return WindowsModule.from_parent(parent, path=module_path) if IS_WINDOWS else None
+    return SkippingModule.from_parent(parent, path=module_path) if LACKS_LIBRARIES else None
 
 
 @pytest.fixture(autouse=True)

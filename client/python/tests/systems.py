@@ -1,10 +1,11 @@
-"""What the tests do differently on Windows."""
+"""What the tests do differently on Windows, and on free-threaded Python."""
 
 import ctypes
 import shutil
 import signal
 import subprocess
 import sys
+import sysconfig
 import tempfile
 from pathlib import Path
 
@@ -12,6 +13,8 @@ import pytest
 
 IS_WINDOWS = sys.platform == "win32"
 IS_WINE = IS_WINDOWS and hasattr(ctypes.windll.ntdll, "wine_get_version")
+# The scripts of tools/ cannot install LangGraph and Pydantic there.
+LACKS_LIBRARIES = IS_WINDOWS or bool(sysconfig.get_config_var("Py_GIL_DISABLED"))
 OWN_SIGNAL = signal.SIGBREAK if IS_WINDOWS else signal.SIGUSR1  # The package leaves it alone.
 
 # Ctrl-C reaches all processes of a console, so a program that is to get it needs its own.

@@ -5,7 +5,7 @@ import doctest
 from pathlib import Path
 
 import pytest
-from systems import IS_WINDOWS
+from systems import LACKS_LIBRARIES
 
 import raftboard
 
@@ -23,7 +23,7 @@ def examples():
 
 @pytest.mark.parametrize("example", list(examples()))
 def test_example(example, board, options, monkeypatch):
-    if IS_WINDOWS and "langgraph" in example.docstring:  # tools/wine.sh cannot install it.
+    if LACKS_LIBRARIES and "langgraph" in example.docstring:
         pytest.importorskip("langgraph")
     monkeypatch.setenv("RAFTBOARD_URL", options["url"])
     monkeypatch.setenv("RAFTBOARD_BOARD", options["board"])
