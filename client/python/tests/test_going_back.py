@@ -52,7 +52,7 @@ def interview(board, saver, paid):
         state = saver.run("t", graph, {"log": ["start"]})
         while "__interrupt__" in state:
             question = state["__interrupt__"][0]
-            key = board.post_to("claims/approvals", {"id": question.id, "question": question.value}, ask="alice")
+            key = lease.board.post_to("claims/approvals", {"id": question.id, "question": question.value}, ask="alice")
             reply = lease.wait_for(question.id, key)[key]
             state = saver.run("t", graph, Command(resume={question.id: reply}))
         return state["log"][::2]
@@ -131,11 +131,11 @@ def test_a_thread_below_a_prefix_does_not_hand_on_a_corrected_answer(board):
 @pytest.mark.parametrize("naming", [{}, {"name": "part"}])
 @pytest.mark.parametrize("second_draft", ["a", "b"])
 def test_a_retry_from_a_step_posts_its_children_anew(board, naming, second_draft):
-    def post():
-        return board.post_to("claims/part", drafts.pop(0), child=True, **naming)
+    def post(lease):
+        return lease.board.post_to("claims/part", drafts.pop(0), child=True, **naming)
 
     def job(lease):
-        key = lease.step("plan", post)
+        key = lease.step("plan", post, lease)
         seen.append(lease.wait_for("part", key)[key])
         raise Permanent("look at it")
 

@@ -37,8 +37,8 @@ def test_the_first_signal_ends_a_wait_for_any(board):
 def test_a_named_child_keeps_its_first_value(board):
     def run(value):
         with board.claim(PARENT) as lease:
-            generated = board.post_to("claims/part", value, child=True, name="generated")
-            own = board.post(f"claims/part/{value}", value, child=True, name="own")
+            generated = lease.board.post_to("claims/part", value, child=True, name="generated")
+            own = lease.board.post(f"claims/part/{value}", value, child=True, name="own")
             return list(lease.wait_for("parts", [generated, own]).values())
 
     with pytest.raises(Suspended):
@@ -48,16 +48,16 @@ def test_a_named_child_keeps_its_first_value(board):
 
 
 def test_a_name_that_is_used_twice_parks_the_job(board):
-    with pytest.raises(raftboard.Error, match="has used the name"), board.claim(PARENT):
+    with pytest.raises(raftboard.Error, match="has used the name"), board.claim(PARENT) as lease:
         for value in 1, 2:
-            board.post_to("claims/part", value, child=True, name="part")
+            lease.board.post_to("claims/part", value, child=True, name="part")
     assert [item.status for item in board.results(PARENT, unfinished=True)] == ["parked"]
 
 
 def test_a_run_that_differs_is_parked_before_it_posts(board):
     def run(value):
         with board.claim(PARENT) as lease:
-            lease.wait_for("parts", [board.post_to("claims/part", value, child=True)])
+            lease.wait_for("parts", [lease.board.post_to("claims/part", value, child=True)])
 
     with pytest.raises(Suspended):
         run(1)
@@ -70,13 +70,13 @@ def test_a_run_that_differs_is_parked_before_it_posts(board):
 
 def test_a_parallel_branch_may_post_before_another_has_repeated_its_post(board, options):
     with pytest.raises(Suspended), board.claim(PARENT) as lease:
-        lease.wait_for("old", board.post_to("claims/part", 1, child=True))
+        lease.wait_for("old", lease.board.post_to("claims/part", 1, child=True))
     finish(board, "claims/part")
 
     async def main():
-        async with raftboard.connect_async(**options) as other, other.claim(PARENT):
+        async with raftboard.connect_async(**options) as other, other.claim(PARENT) as lease:
             await asyncio.gather(
-                other.post("claims/part/new", 2, child=True), other.post_to("claims/part", 1, child=True)
+                lease.board.post("claims/part/new", 2, child=True), lease.board.post_to("claims/part", 1, child=True)
             )
 
     asyncio.run(main())

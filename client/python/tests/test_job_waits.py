@@ -63,9 +63,9 @@ def test_one_slot_serves_a_parent_and_its_children(board, more, configure, caplo
     def job(lease):
         lease.step("plan", lambda: (lease.add(usd=1), attempts.append("plan"))[0])
         attempts.append(lease.attempt)
-        first = board.post("claims/z", 1, child=True)
-        listed = board.post_all([Item("claims/y", 2), Item("claims/x", 3)], child=True)
-        unnamed = [board.post_to("claims/part", 4, child=True) for _ in range(2)]
+        first = lease.board.post("claims/z", 1, child=True)
+        listed = lease.board.post_all([Item("claims/y", 2), Item("claims/x", 3)], child=True)
+        unnamed = [lease.board.post_to("claims/part", 4, child=True) for _ in range(2)]
         results = lease.wait_for("parts", [first, listed, *unnamed, first])
         lease.sleep("nap", 0.001)
         return [results[first], *results.values()]
@@ -81,7 +81,7 @@ def test_one_slot_serves_a_parent_and_its_children(board, more, configure, caplo
 
 def test_a_bad_child_parks_its_parent_at_once_unless_a_part_is_enough(board):
     def job(lease):
-        board.post_all([Item("claims/p/a", 1), Item("claims/p/b", "bad")], child=True)
+        lease.board.post_all([Item("claims/p/a", 1), Item("claims/p/b", "bad")], child=True)
         seen.append(lease.wait_for("some", ["claims/p/*", "claims/none"], partial=True))
         try:
             lease.wait_for("all", "claims/p/")
@@ -106,7 +106,7 @@ def test_a_job_may_catch_its_timeout_and_wait_for_nothing(board):
         lease.sleep("past", -5)
         assert lease.wait_for("nothing", []) == {}
         try:
-            lease.wait_for("slow", board.post("claims/slow", 1, child=True), timeout=0.001)
+            lease.wait_for("slow", lease.board.post("claims/slow", 1, child=True), timeout=0.001)
         except WaitFailed as failure:
             return failure.results.failed["claims/slow"].status
 
@@ -116,7 +116,7 @@ def test_a_job_may_catch_its_timeout_and_wait_for_nothing(board):
 
 def test_results_come_whole_from_several_pages(board):
     def job(lease):
-        return [len(text) for text in lease.wait_for("big", board.post_all(items, child=True)).values()]
+        return [len(text) for text in lease.wait_for("big", lease.board.post_all(items, child=True)).values()]
 
     items = [Item(f"claims/big/{n}", "x" * (25_000 + n)) for n in range(30)]
     board.work("claims/**", with_children(job), until_empty=True)
@@ -125,7 +125,7 @@ def test_results_come_whole_from_several_pages(board):
 
 def test_only_the_person_who_was_asked_answers(board, connect, bob):
     def ask(lease):
-        return lease.wait_for("ok", board.post("claims/q", "Publish?", assignee="ann", child=True), HOUR)
+        return lease.wait_for("ok", lease.board.post("claims/q", "Publish?", assignee="ann", child=True), HOUR)
 
     with suspending(board) as lease:
         lease.logger.info("asking")
@@ -156,7 +156,7 @@ def test_an_invalidated_result_fails_a_wait(board):
 
 def test_cancelling_names_the_children_or_takes_them_along(board, caplog):
     with suspending(board) as lease:
-        lease.wait_for("a", board.post("claims/a", 1, child=True))
+        lease.wait_for("a", lease.board.post("claims/a", 1, child=True))
     assert board.cancel(PARENT).children_left_keys == ["claims/a"]
     assert "claims/a" in caplog.text and "children=True" in caplog.text
     assert board.cancel(PARENT, children=True).children == 1
@@ -170,7 +170,7 @@ def test_a_job_that_catches_its_suspension_achieves_nothing(board, caplog):
             lambda: lease.sleep("nap", HOUR),
             lambda: lease.step("late", passed.append, "step"),
             lambda: board.post("claims/late", 1),
-            lambda: board.post_to("claims/late", 1),
+            lambda: lease.board.post_to("claims/late", 1),
             lambda: board.post_all([Item("claims/late", 1)]),
             lambda: lease.wait_for("other", []),
             lambda: lease.fail("no"),
@@ -208,8 +208,8 @@ def test_threads_post_again_and_wait_side_by_side(board, caplog):
     def job(lease):
         board.post("claims/plain", 1)
         with ThreadPoolExecutor() as pool:
-            pool.submit(board.post, "claims/pooled", 1).result()
-            keys = list(pool.map(lambda n: board.post_to("claims/part", n, child=True), range(3)))
+            pool.submit(lease.board.post, "claims/pooled", 1).result()
+            keys = list(pool.map(lambda n: lease.board.post_to("claims/part", n, child=True), range(3)))
             return list(pool.map(lambda key: lease.wait_for(key, key)[key], keys))
 
     assert board.work("claims/**", with_children(job), until_empty=True, max_attempts=1).done == 6
@@ -241,7 +241,7 @@ def test_running_steps_are_stored_and_new_ones_held_back(options, board, togethe
             await lease.step("late", ran.append, "late")
 
         ran.append("top")
-        waits = [lease.wait_for(key, await board.post(key, 1, child=True)) for key in ("claims/a", "claims/b")]
+        waits = [lease.wait_for(key, await lease.board.post(key, 1, child=True)) for key in ("claims/a", "claims/b")]
         return await together(*waits, lease.step("running", running), late())
 
     ran, late_has_asked = [], asyncio.Event()
@@ -329,8 +329,8 @@ def test_a_sleep_cannot_race_a_wait_even_if_the_job_catches_that(options, board)
 
 def test_a_refused_child_parks_its_parent_at_once(board):
     def job(lease):
-        board.post_to("claims/part", 1, child=True)
-        board.post_to("claims/sum", None, after=["claims/part/*"], child=True)
+        lease.board.post_to("claims/part", 1, child=True)
+        lease.board.post_to("claims/sum", None, after=["claims/part/*"], child=True)
 
     with pytest.raises(raftboard.Stuck):
         board.work(PARENT, job, until_empty=True, max_attempts=2)
@@ -338,8 +338,8 @@ def test_a_refused_child_parks_its_parent_at_once(board):
 
 
 def test_a_lenient_board_raises_when_its_child_is_refused(board):
-    with pytest.raises(raftboard.Conflict, match="their own keys"), board.claim(PARENT):
-        board.post(PARENT, "Ship it?", ask="ann")
+    with pytest.raises(raftboard.Conflict, match="their own keys"), board.claim(PARENT) as lease:
+        lease.board.post(PARENT, "Ship it?", ask="ann")
 
 
 def test_a_child_needs_a_job(board):
@@ -349,22 +349,22 @@ def test_a_child_needs_a_job(board):
 
 def test_an_older_item_is_a_child_only_on_request(board):
     board.post("claims/younger", 1)
-    with board.claim("claims/younger"):
+    with board.claim("claims/younger") as lease:
         with pytest.raises(raftboard.Conflict, match="their own keys"):
-            board.post_all([Item(PARENT, 1)], child=True)
-        board.post(PARENT, 1, child=True, accept_identical=True)
+            lease.board.post_all([Item(PARENT, 1)], child=True)
+        lease.board.post(PARENT, 1, child=True, accept_identical=True)
     assert [row.key for row in board.children("claims/younger")] == [PARENT]
 
 
 PROGRAMS = {
     "blocking": """
 with raftboard.connect() as board, board.adopt() as lease:
-    results = lease.wait_for("a", board.post("claims/a", 0, child=True)) if lease.input else {}
+    results = lease.wait_for("a", lease.board.post("claims/a", 0, child=True)) if lease.input else {}
 print(f"got {len(results)}")""",
     "async": """
 async def main():
     async with raftboard.connect_async() as board, board.adopt() as lease, asyncio.TaskGroup() as group:
-        keys = [await board.post_to("claims/a", 0, child=True)] if lease.input else []
+        keys = [await lease.board.post_to("claims/a", 0, child=True)] if lease.input else []
         waiting = group.create_task(lease.wait_for("a", keys))
     print(f"got {len(waiting.result())}")
 asyncio.run(main())""",
@@ -442,10 +442,10 @@ POSTS = {
 @pytest.mark.parametrize("post", POSTS.values(), ids=POSTS)
 def test_a_pattern_covers_the_children_that_a_run_repeats_or_skips(board, post):
     def job(lease):
-        post(board, 1)
-        lease.step("outer", lambda: lease.step("inner", lambda: bool(post(board, 2))))
+        post(lease.board, 1)
+        lease.step("outer", lambda: lease.step("inner", lambda: bool(post(lease.board, 2))))
         lease.sleep("nap", 0.05)
-        post(board, 3)
+        post(lease.board, 3)
         return sorted(lease.wait_for("parts", "claims/part/*").values())
 
     board.work("claims/**", with_children(job), until_empty=True)
@@ -454,17 +454,17 @@ def test_a_pattern_covers_the_children_that_a_run_repeats_or_skips(board, post):
 
 def test_a_child_that_varies_between_runs_does_not_count_twice(board):
     with board.claim(PARENT) as lease:
-        board.post_to("claims/part", "first draft", child=True)
+        lease.board.post_to("claims/part", "first draft", child=True)
         lease.release()
     with pytest.raises(raftboard.Error, match=r"would mix.*board\.retry"), board.claim(PARENT) as lease:
-        board.post_to("claims/part", "second draft", child=True)
+        lease.board.post_to("claims/part", "second draft", child=True)
         lease.wait_for("parts", "claims/part/*")
     assert state_of(board).status == "parked"
 
 
 def test_an_answer_says_if_no_job_is_going_to_use_it(board, connect, caplog):
     with suspending(board) as lease:
-        lease.wait_for("ok", [board.post(f"claims/q{n}", "Publish?", assignee="ann", child=True) for n in (1, 2)])
+        lease.wait_for("ok", [lease.board.post(f"claims/q{n}", "Publish?", assignee="ann", child=True) for n in (1, 2)])
     board.cancel(PARENT)
     connect(name="ann").answer("claims/q1", True)
     assert f"{PARENT} is cancelled" in caplog.text
@@ -476,7 +476,7 @@ def test_an_answer_says_if_no_job_is_going_to_use_it(board, connect, caplog):
 def test_an_answer_does_not_approve_a_question_that_has_changed(board, connect):
     def ask():
         with suspending(board) as lease:
-            lease.wait_for("ok", board.post("claims/q", f"Pay {lease.input}?", assignee="ann", child=True))
+            lease.wait_for("ok", lease.board.post("claims/q", f"Pay {lease.input}?", assignee="ann", child=True))
 
     ask()
     (seen,) = board.asked()
@@ -490,7 +490,7 @@ def test_an_answer_does_not_approve_a_question_that_has_changed(board, connect):
 
 def test_a_question_that_no_job_waits_for_is_listed_only_on_request(board):
     with suspending(board) as lease:
-        board.post("claims/q", "Pay?", ask="ann")
+        lease.board.post("claims/q", "Pay?", ask="ann")
         lease.sleep("nap", 3600)
     assert list(board.asked()) == []
     (row,) = board.asked(all=True)
@@ -500,9 +500,9 @@ def test_a_question_that_no_job_waits_for_is_listed_only_on_request(board):
 def test_the_order_of_members_and_lists_makes_no_other_child(board):
     def job(lease):
         order = orders.pop()
-        needs = [board.post(f"claims/need/{n}", n, child=True).key for n in order]
-        board.post("claims/keyed", {str(n): n for n in order}, child=True)
-        return board.post_to("claims/part", 0, needs=needs, child=True)
+        needs = [lease.board.post(f"claims/need/{n}", n, child=True).key for n in order]
+        lease.board.post("claims/keyed", {str(n): n for n in order}, child=True)
+        return lease.board.post_to("claims/part", 0, needs=needs, child=True)
 
     orders, keys = [(1, 2), (2, 1)], set()
     while orders:
@@ -603,7 +603,10 @@ def test_permanent_parks_the_item_of_a_program_of_work(board, node, options, pyt
 def test_a_worker_does_not_answer_a_question_to_its_own_name(board, connect):
     def job(lease):
         assert lease.key == PARENT
-        keys = [ann.post_to("claims/ok", "Ship it?", ask="ann"), ann.post("claims/sure", "Sure?", ask="ann").key]
+        keys = [
+            lease.board.post_to("claims/ok", "Ship it?", ask="ann"),
+            lease.board.post("claims/sure", "Sure?", ask="ann").key,
+        ]
         return list(lease.wait_for("approval", keys, timeout=0, partial=True).failed)
 
     ann = connect(name="ann")

@@ -84,7 +84,7 @@ def test_the_manuals_job_waits_for_each_answer_and_repeats_no_node(board, connec
 
 def test_a_node_that_runs_again_after_its_interrupt_posts_no_further_child(board):
     def ask(state):
-        return {"log": [interrupt([board.post_to("claims/part", 1, child=True) for _ in range(2)])]}
+        return {"log": [interrupt([lease.board.post_to("claims/part", 1, child=True) for _ in range(2)])]}
 
     saver = RaftboardSaver(board)
     graph = chain(ask).compile(saver)

@@ -78,7 +78,7 @@ def test_a_worker_that_is_stuck_behind_an_outdated_result_says_what_to_do(board)
 
 def test_a_worker_that_is_stuck_behind_a_forgotten_child_says_what_to_do(board):
     board.post("claims/parent", 1)
-    finish(board, lambda lease: board.post("claims/children/a", 1, child=True) and None)
+    finish(board, lambda lease: lease.board.post("claims/children/a", 1, child=True) and None)
     board.work("claims/children/*", lambda lease: 1, until_empty=True)
     board.retry("claims/parent", status="done")
     finish(board)

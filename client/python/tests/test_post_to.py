@@ -18,9 +18,9 @@ def test_a_post_whose_answer_is_lost_adds_one_item(relay, board):
 
 def test_a_job_that_runs_again_gets_the_same_items(board):
     def job(lease):
-        in_step = lease.step("first", board.post_to, "claims/child", "a")
+        in_step = lease.step("first", lease.board.post_to, "claims/child", "a")
         values = "aab" if lease.attempt == 1 else "baa"
-        attempts.append({in_step, *(board.post_to("claims/child", value) for value in values)})
+        attempts.append({in_step, *(lease.board.post_to("claims/child", value) for value in values)})
         assert lease.attempt > 1
 
     attempts = []
@@ -36,16 +36,19 @@ def pool():
 
 
 def test_a_post_that_its_job_does_not_wait_for_is_made(board):
+    def job(lease):
+        posts.append(pool.submit(lease.board.post_to, "claims/child", 1))
+
     posts = []
     board.post_all(raftboard.Item(f"claims/{n}", n) for n in range(20))
     with ThreadPoolExecutor(20) as pool:
-        board.work("claims/*", lambda _: posts.append(pool.submit(board.post_to, "claims/child", 1)), until_empty=True)
+        board.work("claims/*", job, until_empty=True)
     assert len({post.result() for post in posts}) == board.counts("claims/child/*")["ready"] == 20
 
 
 def test_a_post_that_a_step_does_not_wait_for_outlasts_a_failed_attempt(board):
     def job(lease):
-        lease.step("post", lambda: posts.append(pool.submit(board.post_to, "claims/child", 1)))
+        lease.step("post", lambda: posts.append(pool.submit(lease.board.post_to, "claims/child", 1)))
         assert lease.attempt > 1
 
     posts = []
@@ -76,14 +79,14 @@ def test_a_plain_thread_must_name_its_job(board):
     with board.claim("claims/parent"):
         post()
     assert board.counts("claims/child/*")["ready"] == 5
-    assert ["pass lease=lease.handle" in refusal for refusal in refusals] == [True]
+    assert ["lease.board" in refusal for refusal in refusals] == [True]
 
 
 def test_jobs_that_run_again_post_once_through_a_shared_pool(board, pool):
-    def post(value):
-        pool.submit(lambda: board.post_to("claims/child", value)).result()
-
     def job(lease):
+        def post(value):
+            pool.submit(lease.board.post_to, "claims/child", value).result()
+
         lease.step("first", post, "in a step")
         post("outside")
         assert lease.attempt > 1
@@ -94,31 +97,9 @@ def test_jobs_that_run_again_post_once_through_a_shared_pool(board, pool):
     assert sorted(entry.value for entry in board.entries("claims/child/*")) == ["in a step"] * 4 + ["outside"] * 2
 
 
-def test_a_thread_beside_a_job_is_not_taken_for_it_even_through_the_pool_of_that_job(board):
-    def post():
-        return board.post_to("claims/child", 1)
-
-    def serve():
-        for _ in range(2):
-            turns.wait()
-            errors.append(type(pool.submit(post).exception()))
-            turns.wait()
-
-    board.post("claims/parent", 1)
-    turns, errors = threading.Barrier(2, timeout=60), []
-    with ThreadPoolExecutor(1) as pool:
-        threading.Thread(target=serve).start()
-        for _ in range(2):
-            with board.claim("claims/parent"):
-                pool.submit(post).result()
-                turns.wait()
-                turns.wait()
-    assert (board.counts("claims/child/*")["ready"], errors) == (1, [ValueError] * 2)
-
-
 def test_an_async_job_that_runs_again_posts_once_from_an_executor(options, board):
     async def job(lease):
-        await asyncio.get_running_loop().run_in_executor(None, board.post_to, "claims/child", 1)
+        await asyncio.get_running_loop().run_in_executor(None, lambda: board.post_to("claims/child", 1, lease=lease))
         assert lease.attempt > 1
 
     async def main():
@@ -130,15 +111,16 @@ def test_an_async_job_that_runs_again_posts_once_from_an_executor(options, board
 
 
 def test_a_job_repeats_a_post_of_unknown_outcome_with_its_key(relay, connect, board):
-    hasty = connect(url=relay.url, timeout=0.2)
+    hasty = connect(url=relay.url)
     board.post("claims/parent", 1)
-    with board.claim("claims/parent"):
+    with hasty.claim("claims/parent") as lease:
+        vars(hasty._config)["timeout"] = 0.2
         relay.on_answer = lambda request: False
         with pytest.raises(raftboard.UnknownOutcome) as unknown:
-            hasty.post_to("claims/child", 1)
+            lease.board.post_to("claims/child", 1)
         relay.on_answer = lambda request: True
         vars(hasty._config)["timeout"] = 60
-        key = hasty.post_to("claims/child", 1, idempotency_key=unknown.value.idempotency_key)
+        key = lease.board.post_to("claims/child", 1, idempotency_key=unknown.value.idempotency_key)
     assert list(board.keys("claims/child/*")) == [key]
 
 
@@ -146,10 +128,10 @@ def test_a_batch_names_the_item_for_which_it_posts(board):
     board.post_all(raftboard.Item(f"claims/{n}", n) for n in range(2))
     for _ in range(2):
         with board.claim_batch("claims/*", 2) as leases:
-            with pytest.raises(ValueError, match="lease=lease"):
+            with pytest.raises(ValueError, match=r"lease\.board"):
                 board.post_to("claims/child", 1)
             for lease in leases:
-                board.post_to("claims/child", 1, lease=lease)
+                lease.board.post_to("claims/child", 1)
     assert board.counts("claims/child/*")["ready"] == 2
 
 

@@ -9,8 +9,9 @@ def test_the_processes_of_a_command_post_once_each(board, node, options, python_
     monkeypatch.setenv("PYTHONPATH", python_environment["PYTHONPATH"])
     script = """
 import os, subprocess, sys
+post = "import raftboard\\nwith raftboard.connect().adopt() as lease: lease.board.post_to('claims/child', 1)"
 for _ in range(2):
-    subprocess.check_call([sys.executable, "-c", "import raftboard; raftboard.connect().post_to('claims/child', 1)"])
+    subprocess.check_call([sys.executable, "-c", post])
 sys.exit(os.environ["RAFTBOARD_ATTEMPT"] != "2")
 """
     board.post("claims/parent", 1)
@@ -27,10 +28,10 @@ def test_two_nodes_of_a_resumed_graph_post_one_item_each(board):
 
     def job(lease):
         def first(state):
-            return {"key": board.post_to("claims/child", 1)}
+            return {"key": lease.board.post_to("claims/child", 1)}
 
         def second(state):
-            key = board.post_to("claims/child", 1)
+            key = lease.board.post_to("claims/child", 1)
             assert lease.attempt > 1
             return {"keys": [state["key"], key]}
 

@@ -17,7 +17,8 @@ def blocking(board: Board) -> None:
         assert_type(lease.complete(1), Result)
         assert_type(lease.step("plan", lambda: ["a"], returns=list[str]), list[str])
         assert_type(lease.step("letter", chr, 97, returns=str), str)
-        assert_type(lease.wait_for("parts", [board.post("claims/a", 1, child=True)]).rows["claims/a"].by, str)
+        assert_type(lease.wait_for("parts", [lease.board.post("claims/a", 1, child=True)]).rows["claims/a"].by, str)
+        assert_type(lease.board, Board)
         lease.sleep(5)  # type: ignore[arg-type, call-arg]
         lease.step("default", page)
         lease.step("empty", list)
@@ -47,3 +48,4 @@ async def awaiting(board: AsyncBoard) -> None:
     assert_type(await board.get("draft"), Entry | None)
     async with board.claim(next="claims/*") as lease:
         assert_type(lease, AsyncLease)
+        assert_type(lease.board, AsyncBoard)

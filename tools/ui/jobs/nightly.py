@@ -29,10 +29,10 @@ def part(lease: raftboard.Lease) -> Any:
 
 def night(lease: raftboard.Lease) -> Any:
     numbers = step(lease, "plan", list(range(50)))
-    children = [board.post_to("claims/night/part", n, child=True) for n in numbers]
+    children = [lease.board.post_to("claims/night/part", n, child=True) for n in numbers]
     parts = lease.wait_for("parts", children, partial=True)
     text = step(lease, "draft", f"Publish {len(parts)} parts? {len(parts.failed)} failed.")
-    question = board.post_to("claims/night/approval", text, ask="ann")
+    question = lease.board.post_to("claims/night/approval", text, ask="ann")
     answers = lease.wait_for("approval", question)
     step(lease, "publish", answers[question])
     lease.sleep("cool-off", 30)

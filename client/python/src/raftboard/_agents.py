@@ -5,10 +5,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ._claiming import separate_job
 from ._engine import log
-from ._errors import Error, NotFound
-from ._inbox import _Attempt, _job
+from ._errors import Error, LeaseLost, NotFound
+from ._inbox import _Attempt, _job, acting_job
 from ._lease import ItemGrant
 from ._records import Object, Result, SharedFile, encode
 from ._request import Request, get, post
@@ -34,7 +33,7 @@ class AgentCalls(SearchCalls):
         A view hides your own writes. If the caller is a job, it hides only that job's writes, and shows those of other
         jobs with your name. That holds if you pass a `lease`, in a worker's job, and under `raftboard work`.
         """
-        job = _job(self._session, lease)
+        job = _job(self, lease)
         request = get("view", pattern=patterns, pin=pin, limit_tokens=limit_tokens, about=about or None, **job)
         return str((await (self._rank(request, "about") if about else self._send(request)))["text"])
 
@@ -130,8 +129,8 @@ class AgentCalls(SearchCalls):
     async def call_tool(self, name: str, arguments: Mapping[str, Any], *, lease: ItemGrant | None = None) -> str:
         """Run a model's tool call, and return the text for the model as `memory` does.
 
-        By default, a call from a worker's job is made as that job's own agent. A thread that the job starts does not
-        know its job, so pass the job's `lease` there.
+        In a worker's job, call it on `lease.board`, or pass the `lease`. The call is then made as that job's own agent,
+        from any thread or task.
         """
         waits = name in ("mem_wait", "swarm_wait") or arguments.get("command") == "wait" or arguments.get("wait")
         searches = name == "bb_search" or arguments.get("about")
@@ -140,11 +139,15 @@ class AgentCalls(SearchCalls):
 
     async def _send_as_agent(self, request: Request, lease: ItemGrant | None = None) -> Object:
         """Send a request as the agent of the caller's job if that has one, and otherwise as the client's agent."""
-        hold = separate_job(self._session) if lease is None else lease._held
+        hold = acting_job(self) if lease is None else lease._held
         if hold and hold.session is self._session and (agent := hold.agent):
-            return await self._run(agent.send(request))
+            return await self._run_for_job(agent.send(request))
         if lease is not None:
             raise ValueError("this is not the lease of a job that this client's worker is running: leave lease out")
+        # The client's own agent must not stand in for a job that has ended, since its locks would outlive that job.
+        if hold and hold.separate:
+            message = f"the job of {hold.name} has ended, or runs in another process"
+            raise hold.loss() or LeaseLost.make("no_lease", message, "stop the work")
         return await self._send(replace(request, as_agent=True))
 
     async def _observe(self, request: Request, lease: ItemGrant | None) -> str:

@@ -15,7 +15,6 @@ import sys
 import threading
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
 from itertools import islice
@@ -28,6 +27,7 @@ from ._counts import CountsFile, Totals
 from ._engine import Engine, log, now
 from ._errors import Error, RateLimited, Unavailable
 from ._records import Object, given
+from ._variables import Variable
 
 TAIL_BYTES = 32 << 10
 MAX_LINE_BYTES = 512  # Of a progress text, and of the reason of a failure.
@@ -549,7 +549,7 @@ class Reporter:
 
 # Capturing what a job prints
 
-_log_of_prints: ContextVar[Callable[[str], None] | None] = ContextVar("raftboard_capture", default=None)
+_log_of_prints: Variable[Callable[[str], None] | None] = Variable("raftboard_capture", default=None)
 _installing = threading.Lock()
 
 

@@ -527,7 +527,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
     async def _work_through(self, claim: BatchClaim) -> None:
         while (holds := [hold for hold in claim.holds if not hold.loss()]) and not self._stopping:
             with self._working_on(claim, holds):
-                leases = [AsyncLease(hold.grant, hold, self.client._run) for hold in holds]
+                leases = [AsyncLease(hold, self.client) for hold in holds]
                 if ready := await self._fetch_inputs(claim, leases):
                     async with self._storing_failed(holds):
                         await self._attempt(claim, ready)

@@ -128,6 +128,14 @@ class Lease(ItemGrant, _BlockingGrant):
     'attempt 1 at claims/report read report.pdf'
     """
 
+    _async: AsyncLease
+
+    @property
+    def board(self) -> "Board":
+        return Board._sharing(self._async.board, BlockingRunner())
+
+    board.__doc__ = AsyncLease.board.__doc__
+
     @overload
     def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: type[T]) -> T: ...
     @overload

@@ -88,8 +88,12 @@ class AsyncBoard(
         await self.close()
 
     async def close(self) -> None:
-        """Free idle connections and what the board keeps for this client. A later call connects again."""
-        await self._run(self._session.close())
+        """Free idle connections and what the board keeps for this client. A later call connects again.
+
+        On `lease.board` it does nothing, because other jobs share those.
+        """
+        if not self._job:
+            await self._run(self._session.close())
 
     def watch(
         self,

@@ -8,9 +8,10 @@ from typing import Self
 from ._config import Config, File, default_timeout, find_access, read_given, setting, stated_name, system_user
 from ._credentials import cluster_of
 from ._disk import Attach, Hidden
-from ._engine import Engine, Runner, engine
+from ._engine import Coro, Engine, Runner, T, engine
 from ._errors import Refused, checked, for_caller
 from ._guesses import Guiding
+from ._job_context import Job
 from ._records import Object, Result
 from ._request import Request
 from ._session import Session
@@ -27,6 +28,7 @@ def not_constructed(kind: str, function: str) -> TypeError:
 class Client(Guiding):
     _is_async = False
     _run = Runner()
+    _job: Job | None = None  # That of `lease.board`.
 
     def __init__(
         self,
@@ -89,6 +91,12 @@ class Client(Guiding):
         """Make a client with the same connections that waits in another way."""
         client = cls.__new__(cls)
         client._config, client._sessions, client._run = other._config, other._sessions, runner
+        client._job = other._job
+        return client
+
+    def _bound_to(self, job: Job) -> Self:
+        client = self._sharing(self, self._run)
+        client._job = job
         return client
 
     @property
@@ -106,7 +114,13 @@ class Client(Guiding):
         # As on the command line, a pattern that ends in a slash stands for all keys below it.
         if isinstance(pattern, str) and pattern.endswith("/"):
             request = replace(request, query=request.query | {"pattern": f"{pattern}**"})
-        return await self._run(self._session.send(request))
+        return await self._run_for_job(self._session.send(request))
+
+    async def _run_for_job(self, sending: Coro[T]) -> T:
+        if not self._job:
+            return await self._run(sending)
+        with self._job.as_origin():
+            return await self._run(sending)
 
     async def _write(self, request: Request, hint: str = "") -> Result:
         return self._checked(await self._send(request), hint)

@@ -23,6 +23,8 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar, cast
 
+from ._variables import forget_inherited
+
 T = TypeVar("T")
 Coro = Coroutine[Any, Any, T]
 
@@ -257,6 +259,7 @@ class BlockingRunner(Runner):
 
 def drive(work: Coro[T]) -> T:
     """Run a coroutine that awaits only a BlockingRunner."""
+    forget_inherited()  # The engine gets a copy of this context.
     try:
         work.send(None)
     except StopIteration as end:

@@ -10,10 +10,9 @@ from ._client import Client
 from ._config import setting
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable, refused
-from ._holding import JobAgent
+from ._holding import Hold, JobAgent
 from ._records import Object, Record, Result, millis
 from ._request import Request, get, post
-from ._session import Session
 from ._watch import POLL_TIME
 
 MAX_AGENTS = 1000  # Of one answer.
@@ -98,19 +97,24 @@ class _Attempt(Protocol):
     def generation(self) -> int: ...
 
 
-def _job(session: Session, lease: _Attempt | None) -> Object:
+def acting_job(client: Client) -> Hold | None:
+    """Return the lease of `lease.board`, or else that of the caller's job if this is an agent of its own."""
+    return client._job.hold if client._job else separate_job(client._session)
+
+
+def _job(client: Client, lease: _Attempt | None) -> Object:
     """The query for the inbox of a lease's attempt, or of the job that the caller runs in."""
     if lease is not None:
         return {"item": lease.key, "generation": lease.generation}
-    if hold := separate_job(session):
+    if hold := acting_job(client):
         return {"item": hold.name, "generation": hold.grant["generation"]}
     key = setting(None, "KEY") or setting(None, "BATCH_ITEM")
     return {"item": key, "generation": setting(None, "GENERATION") or None} if key else {}
 
 
-def _listener(session: Session, lease: _Attempt | None) -> JobAgent | None:
+def _listener(client: Client, lease: _Attempt | None) -> JobAgent | None:
     """Return the agent of the caller's job, if that job has its own position in the news."""
-    hold = lease._hold if isinstance(lease, Grant) else separate_job(session)
+    hold = lease._hold if isinstance(lease, Grant) else acting_job(client)
     return hold.agent if hold and hold.separate else None
 
 
@@ -141,7 +145,7 @@ class InboxCalls(Client):
         [('ann', '@ben The parser is yours.')]
         """
         request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
-        request = replace(request, query={"item": _job(self._session, lease).get("item")})
+        request = replace(request, query={"item": _job(self, lease).get("item")})
         sent = Sent.parse(await self._accepted(replace(request, key=idempotency_key or None)))
         if warning := sent.json.get("warning"):
             log.warning("%s", warning)
@@ -199,7 +203,7 @@ class InboxCalls(Client):
         attempt began. You get that inbox if you pass `lease`, in a worker's job, and under `raftboard work`.
         `mark_read` and `news` take `lease` too.
         """
-        whose = _job(self._session, lease) if of is None else {"name": of}
+        whose = _job(self, lease) if of is None else {"name": of}
         async for message in self._messages("inbox", {"after": after} | whose, wait):
             yield message
             if not peek and after is None and of is None:
@@ -207,9 +211,9 @@ class InboxCalls(Client):
 
     async def mark_read(self, through: int = 0, *, news: int = 0, lease: _Attempt | None = None) -> Result:
         """Mark your messages as read up to the number `through`, or your news up to the revision `news`."""
-        if news and (job := _listener(self._session, lease)):
+        if news and (job := _listener(self, lease)):
             job.news_rev = max(job.news_rev, news)
-        request = replace(post("inbox/read", through=through, through_rev=news), query=_job(self._session, lease))
+        request = replace(post("inbox/read", through=through, through_rev=news), query=_job(self, lease))
         return Result.parse(await self._accepted(request))
 
     async def news(self, *, wait: float = 0, peek: bool = False, lease: _Attempt | None = None) -> News:
@@ -218,8 +222,8 @@ class InboxCalls(Client):
         With `peek`, the news stays fresh until you call `mark_read(news=news.rev)`.
         """
         _check_wait(wait)
-        query = _job(self._session, lease)
-        job = _listener(self._session, lease)
+        query = _job(self, lease)
+        job = _listener(self, lease)
         if job:
             query["after_rev"] = job.news_rev = await self._run(job.news_position())
         news = News.parse(await self._poll("news", query, wait, lambda answer: answer["fresh"]))

@@ -1,22 +1,17 @@
 """Knows under which leases, and in which steps, the calling code runs.
 
-asyncio copies context variables to a task, but a thread pool gives none to its functions, and has no hook for that. So
-the first job wraps `ThreadPoolExecutor.submit`. A plain thread inherits nothing, because it may serve any job later.
+That comes from context variables, which asyncio copies to a task. They say nothing in a thread pool, and a task that
+serves several jobs keeps those of its first. So a `Job` names its lease itself.
 """
 
 import sys
-from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
-from contextvars import ContextVar
-from dataclasses import dataclass
-from functools import cache, wraps
-from typing import Any
+from dataclasses import dataclass, field
 
-from ._engine import T
 from ._holding import Hold
-from ._origin import Origin, origins_on, own_origins, working_on
-from ._step_ledger import enclosing_calls
+from ._origin import Origin, origins_on, own_origins, replacing_origins, working_on
+from ._step_ledger import StepCall, enclosing_calls
 
 
 @dataclass(eq=False, kw_only=True)
@@ -33,24 +28,21 @@ def hold_of(origin: Origin) -> Hold | None:
     return origin.hold if isinstance(origin, _HeldOrigin) else None
 
 
-def writes_for(hold: Hold, *, alone: bool) -> AbstractContextManager[None]:
-    """Make the calls inside the block count as work on this item."""
+def _origin_of(hold: Hold, *, alone: bool) -> Origin:
     board, incarnation = hold.session.config.board, hold.session.incarnation
-    return working_on(_HeldOrigin(hold.name, board, incarnation, deep=hold.depth > 0, alone=alone, hold=hold))
+    may_be_deep = hold.depth > 0 or hold.adopted  # An adopted lease does not know its depth.
+    return _HeldOrigin(hold.name, board, incarnation, deep=may_be_deep, alone=alone, hold=hold)
 
 
 def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
-    """Like `writes_for`, for the leases of a claim.
+    """Make the calls inside the block count as work on the item of a claim.
 
     If there are several items, the calls count as work on the one with the least depth, as they do on the board. The
     depth is how many triggers in a row have led to an item. With another choice, an item's writes would count as
     deeper only because it shared a batch with a deeper item.
     """
     hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
-    if not hold:
-        return nullcontext()
-    _follow_pools()
-    return writes_for(hold, alone=len(holds) == 1)
+    return working_on(_origin_of(hold, alone=len(holds) == 1)) if hold else nullcontext()
 
 
 def holds_behind() -> Iterator[Hold]:
@@ -65,33 +57,40 @@ def current_hold(board: str, incarnation: str) -> Hold | None:
 
 @dataclass(frozen=True)
 class PlaceInJob:
-    """The items that some code works on, and the steps that it runs in."""
+    """The steps that some code runs in, the outermost first, and the node of a LangGraph graph."""
 
-    origins: tuple[Origin, ...] = ()
     steps: tuple[str, ...] = ()
     graph_task: str = ""
     graph_run: int = 0
 
 
-_OUTSIDE = PlaceInJob()
-_submitter: ContextVar[PlaceInJob] = ContextVar("raftboard_submitter", default=_OUTSIDE)
-
-
 def place_of_caller() -> PlaceInJob:
-    """Return where the caller runs. In a thread pool, a function has the place of the code that submitted it."""
-    steps = tuple(call.name.text for call in enclosing_calls.get())
-    if origins := own_origins():
-        return PlaceInJob(origins, steps, *_graph_task())
-    parent = _submitter.get()
-    return PlaceInJob(parent.origins, steps or parent.steps, parent.graph_task, parent.graph_run)
+    """Return where the caller runs, in any of its jobs."""
+    return PlaceInJob(tuple(call.name.text for call in _open_calls()), *_graph_task(list(holds_behind())))
 
 
-def _graph_task() -> tuple[str, int]:
+def place_in(hold: Hold) -> PlaceInJob:
+    """Return where the caller runs in the job of this lease."""
+    steps = tuple(call.name.text for call in _open_calls() if hold.steps.owns(call))
+    return PlaceInJob(steps, *_graph_task([hold] if hold in holds_behind() else []))
+
+
+def may_serve_step(hold: Hold) -> bool:
+    """Whether a step of this lease runs, and the caller is a thread or task that cannot know if it works for that."""
+    return bool(hold.steps.running()) and hold not in holds_behind()
+
+
+def _open_calls() -> Iterator[StepCall]:
+    """A task that a step has started may serve other code once that step has returned."""
+    return (call for call in enclosing_calls.get() if not call.name.returned)
+
+
+def _graph_task(holds: Sequence[Hold]) -> tuple[str, int]:
     """Return the running node of a LangGraph graph, and how often this attempt has run the graph's thread.
 
     A resumed graph skips its finished nodes, as a job skips steps. This does not import LangGraph.
     """
-    if holds := [hold for hold in holds_behind() if hold.steps.has_checkpoints]:
+    if holds := [hold for hold in holds if hold.steps.has_checkpoints]:
         with suppress(KeyError, RuntimeError):
             config = sys.modules["langgraph.config"].get_config()
             thread = str(config["configurable"].get("thread_id"))
@@ -100,27 +99,23 @@ def _graph_task() -> tuple[str, int]:
     return "", 0
 
 
-@cache
-def _follow_pools() -> None:
-    """Make every thread pool tell its functions who submitted them. The cache makes this run only once."""
-    submit: Callable[..., Future[Any]] = ThreadPoolExecutor.submit
+@dataclass(frozen=True)
+class Job:
+    """Whom a client's calls are for, whichever thread or task makes them. Without a handle, that is nobody."""
 
-    @wraps(submit)
-    def submit_with_note(
-        pool: ThreadPoolExecutor, function: Callable[..., T], /, *args: Any, **options: Any
-    ) -> Future[T]:
-        parent = place_of_caller()
-        pickles_function = type(pool).__name__ == "InterpreterPoolExecutor"
-        if not parent.origins or pickles_function:
-            return submit(pool, function, *args, **options)
+    handle: str = ""
+    hold: Hold | None = None  # It is missing if the lease is another process's.
+    handed_over_in: PlaceInJob = field(default_factory=PlaceInJob)  # Where `lease.board` was read.
 
-        def run(*args: Any, **options: Any) -> T:
-            token = _submitter.set(parent)
-            try:
-                return function(*args, **options)
-            finally:
-                _submitter.reset(token)
+    @property
+    def place(self) -> PlaceInJob:
+        """The caller's own step, or else that of the code which has handed it the client."""
+        own = place_in(self.hold) if self.hold else place_of_caller()
+        return own if own.steps or own.graph_task else self.handed_over_in
 
-        return submit(pool, run, *args, **options)
-
-    ThreadPoolExecutor.submit = submit_with_note  # type: ignore[method-assign, assignment]
+    def as_origin(self) -> AbstractContextManager[None]:
+        """Make the requests inside the block count as this job's work."""
+        if not self.hold:
+            return replacing_origins()
+        is_mere_lock = not (self.hold.is_item or self.hold.adopted)
+        return nullcontext() if is_mere_lock else replacing_origins(_origin_of(self.hold, alone=True))

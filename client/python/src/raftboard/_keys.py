@@ -6,7 +6,6 @@ import operator
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager
-from contextvars import ContextVar
 from copy import deepcopy
 from dataclasses import replace
 from typing import Any, Literal
@@ -32,6 +31,7 @@ from ._patterns import may_overlap, warn_of_keys_below, warn_of_nested_keys
 from ._records import Entry, Object, Result, encode
 from ._request import Request, get, post
 from ._transfer import Progress
+from ._variables import Variable
 
 MUTATE_ATTEMPTS = 4
 
@@ -204,7 +204,7 @@ class KeyCalls(Client):
         """
         body = encode({"guards": guards, "ops": ops})
         request = Request("POST", "txn", body, {"lease": lease}, key=idempotency_key or None)
-        answer = await self._run(send_txn(self._session, request, ops))
+        answer = await self._run_for_job(send_txn(self._session, request, ops))
         for written in answer.get("results", ()):
             if warning := written.get("warning"):
                 log.warning("%s", warning)
@@ -366,7 +366,7 @@ Place = tuple[Engine, str, str]  # The engine, the board and the key. A forked c
 
 _lines: dict[Place, "_Line"] = {}  # Only the engine, which runs the client's event loop, touches these.
 # The turns of the calls of `mutate` inside which the present code runs.
-_enclosing: ContextVar[tuple["_Turn", ...]] = ContextVar("raftboard_turns", default=())
+_enclosing: Variable[tuple["_Turn", ...]] = Variable("raftboard_turns", default=())
 
 
 class _Line:

@@ -8,11 +8,12 @@ from concurrent.futures import wait
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Never, overload
+from typing import TYPE_CHECKING, Any, Never, cast, overload
 
 from ._attachments import excusing_full_disk, fetch_inputs, keeping_refused, store_outputs
 from ._causes import seconds_of
 from ._claiming import AsyncBlock, AsyncGrant, Grant
+from ._client import Client
 from ._config import File
 from ._counts import Totals, checked_counts
 from ._disk import Attach, Hidden
@@ -20,7 +21,7 @@ from ._engine import BlockingRunner, T, drive, log
 from ._errors import Gone, RateLimited, Unavailable, refused
 from ._guesses import explaining_arguments
 from ._holding import Hold, failure_request, release_later
-from ._job_context import place_of_caller
+from ._job_context import Job, may_serve_step, place_in, place_of_caller
 from ._locks import AsyncLock, ItemLockClaim, Paths, hold_lock
 from ._records import Attempt, InputGaps, Need, Object, Result, Retried, gaps_in, given
 from ._request import Request, get, post
@@ -29,6 +30,9 @@ from ._steps import Args, run_step
 from ._transfer import Progress
 from ._wait_records import Keys, WaitResults
 from ._waits import noting_wait, run_sleep, run_wait
+
+if TYPE_CHECKING:  # A board gives leases, and a lease gives a board.
+    from ._board import AsyncBoard
 
 
 class ItemGrant(Grant):
@@ -176,6 +180,30 @@ def handle_of(lease: ItemGrant | str | None) -> str | None:
 class AsyncLease(ItemGrant, AsyncGrant):
     """A lease that is renewed in the background."""
 
+    def __init__(self, hold: Hold, client: Client) -> None:
+        super().__init__(hold.grant, hold, client._run)
+        self._client = client
+
+    @property
+    def board(self) -> "AsyncBoard":
+        """The client through which this job posts, and runs a model's tools. It works from any thread or task.
+
+        It has all methods of a board, shares the connections of the client that has claimed the item, and needs no
+        closing. If a step gives work to a thread pool, read `lease.board` in the step and pass it along, so that the
+        posts count as that step's.
+
+        >>> def crawl(lease):
+        ...     lease.board.post_to("claims/links", "b.html")
+        ...     if lease.attempt == 1:
+        ...         raise ConnectionError("the site is down")
+        >>> posted = board.post("claims/page", "a.html")
+        >>> summary = board.work("claims/page*", crawl, retry_after=0, until_empty=True)
+        >>> board.counts("claims/links/*")["ready"]
+        1
+        """
+        job = Job(self._hold.grant["lease"], self._hold, place_in(self._hold))
+        return cast("AsyncBoard", self._client._bound_to(job))
+
     @overload
     async def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: type[T]) -> T: ...
     @overload
@@ -238,7 +266,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         >>> def add_up(lease):
         ...     if isinstance(lease.input, int):
         ...         return lease.input**2
-        ...     parts = [board.post(f"claims/sum-{n}", n, child=True) for n in lease.input]
+        ...     parts = [lease.board.post(f"claims/sum-{n}", n, child=True) for n in lease.input]
         ...     return sum(lease.wait_for("squares", parts).values())
         >>> posted = board.post("claims/sum", [3, 4])
         >>> summary = board.work("claims/sum*", add_up, until_empty=True)
@@ -430,7 +458,10 @@ def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None])
 
 def _refuse_budgeted_totals(hold: Hold, totals: Mapping[str, float]) -> None:
     """Among steps, each total would replace the cost of the step before it. The money is spent, so it is added."""
-    if not totals or not (_is_in_step(hold) or hold.steps.resumed):
+    if not totals:
+        return
+    is_among_steps = hold.steps.resumed or _is_in_step(hold) or may_serve_step(hold)
+    if not is_among_steps:
         return
     names = _budgeted_names(hold, totals)
     if budgeted := {name: total for name, total in totals.items() if name.lower() in names}:

@@ -19,7 +19,6 @@ import unicodedata
 import warnings
 from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
-from contextvars import ContextVar
 from dataclasses import dataclass, replace
 from functools import cache
 from itertools import product
@@ -34,6 +33,7 @@ from ._holding import Hold, holds_of
 from ._records import Object, PathLock, Record, Result, millis
 from ._request import get, post
 from ._session import Session
+from ._variables import Variable
 from ._workspace import lease_dir
 
 if sys.platform != "win32":
@@ -385,7 +385,7 @@ WAIT_LONGER = "leave wait out to wait until the lock is free, or catch raftboard
 LOCK_TOGETHER = "take all paths in one call, as in lock([first, second]), instead of nesting the blocks"
 SIBLING = "another thread, task or process of this job"
 
-_enclosing: ContextVar[tuple["_Block", ...]] = ContextVar("raftboard_locks", default=())
+_enclosing: Variable[tuple["_Block", ...]] = Variable("raftboard_locks", default=())
 # Only the engine, which is the client's background thread, touches the following two sets.
 _item_blocks: set["_Block"] = set()  # The blocks that hold paths for an item, or are asking the board for them.
 _told: set[tuple[str, ...]] = set()  # The paths of the waits that were logged lately.

@@ -4,14 +4,13 @@ The board needs this to count how many triggers in a row have led to an item, an
 origins are in a context variable. asyncio copies that to the background task which sends each request.
 """
 
-import os
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from contextvars import ContextVar
-from dataclasses import dataclass, field
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
 
 from ._config import setting
 from ._engine import T
+from ._variables import Variable
 
 
 @dataclass(eq=False)
@@ -23,14 +22,13 @@ class Origin:
     incarnation: str
     deep: bool  # Triggers have led to it.
     alone: bool  # It is not part of a batch.
-    pid: int = field(default_factory=os.getpid)
 
     def is_on(self, board: str, incarnation: str) -> bool:
         """The incarnation tells apart the boards of two clusters that have the same name."""
         return self.board == board and (not self.incarnation or incarnation in ("", self.incarnation))
 
 
-_origins: ContextVar[tuple[Origin, ...]] = ContextVar("raftboard_origins", default=())  # The innermost is first.
+_origins: Variable[tuple[Origin, ...]] = Variable("raftboard_origins", default=())  # The innermost is first.
 _running: set[Origin] = set()  # The origins that any thread works on right now.
 
 
@@ -53,6 +51,17 @@ def working_on(origin: Origin) -> Iterator[None]:
         _origins.set(others)
 
 
+@contextmanager
+def replacing_origins(*origins: Origin) -> Iterator[None]:
+    """Make the requests inside the block name these items, whatever the caller works on."""
+    token = _origins.set(origins)
+    try:
+        yield
+    finally:
+        with suppress(ValueError):  # The collector of garbage closes an abandoned coroutine in another context.
+            _origins.reset(token)
+
+
 def carried_over(job: Callable[[], T]) -> Callable[[], T]:
     """Give a job the caller's item in another thread. That thread keeps its other context variables."""
     origins = _origins.get()
@@ -73,6 +82,10 @@ def inherited_depth() -> int:
     return int(depth) if depth.isdecimal() else 0
 
 
+def is_running(origin: Origin) -> bool:
+    return origin in _running
+
+
 def has_running_job(board: str, incarnation: str) -> bool:
     return any(origin.is_on(board, incarnation) for origin in _running.copy())
 
@@ -81,12 +94,9 @@ def own_origins() -> tuple[Origin, ...]:
     return _origins.get()
 
 
-def origins_on(board: str, incarnation: str, of_parent: tuple[Origin, ...] = ()) -> Iterator[Origin]:
-    """Return the caller's items on one board, the innermost first. That of `raftboard work` comes last.
-
-    `of_parent` has the items of the code that submitted the caller to a thread pool. They count if the caller has none.
-    """
-    origins = _origins.get() or of_parent
+def origins_on(board: str, incarnation: str) -> Iterator[Origin]:
+    """Return the caller's items on one board, the innermost first. That of `raftboard work` comes last."""
+    origins = _origins.get()
     single_key = setting(None, "KEY")  # `raftboard work` sets this for one item, and BATCH_ITEM for a batch.
     if key := single_key or setting(None, "BATCH_ITEM"):
         place = setting(None, "BOARD") or "default", setting(None, "INCARNATION")

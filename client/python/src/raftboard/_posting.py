@@ -1,7 +1,8 @@
 """Posts items whose keys the board chooses.
 
 Each of a job's calls of `post_to` gets a name that is the same in every attempt. When a later attempt repeats a call,
-the board recognizes the name, and returns the same item instead of a new one.
+the board recognizes the name, and returns the same item instead of a new one. So a post must say whose it is, through
+`lease.board` or `lease=`. The caller's context only decides whether a post that does not say so is refused.
 
 An *origin* is an item that the calling code works on. A *hold* is this process's record of a lease, and a *handle* is
 the string that names a lease. A job that `raftboard work` has started inherits its handle in the setting LEASE.
@@ -9,31 +10,32 @@ the string that names a lease. A job that `raftboard work` has started inherits 
 
 import hashlib
 import json
-import os
 import threading
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
+from contextlib import asynccontextmanager, contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
 from ._backlog import Item, asking, item_json
+from ._client import Client
 from ._config import setting
 from ._disk import Attach, Hidden
-from ._engine import Runner
 from ._errors import Error, LeaseLost, UnknownOutcome, checked
 from ._holding import Hold, listed_holds
-from ._job_context import hold_of, place_of_caller, writes_for
-from ._lease import ItemGrant, handle_of
-from ._origin import has_running_job, origins_on, own_origins
+from ._job_context import Job, hold_of, holds_behind, may_serve_step, place_of_caller
+from ._lease import ItemGrant
+from ._origin import has_running_job, is_running, origins_on
 from ._records import Object, Result, decode, encode, given
 from ._request import Request
 from ._results import ResultWaitCalls, deadline_after
 from ._session import Session
 from ._transfer import Progress
 from ._workspace import lease_dir
+
+C = TypeVar("C", bound=Client)
 
 
 class PostCalls(ResultWaitCalls):
@@ -59,8 +61,10 @@ class PostCalls(ResultWaitCalls):
     ) -> str:
         """Add an item to a queue such as "emails", and return its new key. The keys sort by time.
 
-        The options are those of `post`. A job that runs again gets the same keys for the same values, and posts
-        nothing twice, also from a ThreadPoolExecutor. In a batch, or in another thread or process, pass the `lease`.
+        The options are those of `post`. A job calls it on `lease.board`, or passes its `lease` or that lease's handle.
+        If the job runs again, it then gets the same keys for the same values, and posts nothing twice.
+        Any other call raises ValueError inside a job, and in all threads but the main one while a job runs.
+        Pass `lease=""` there for a post of no job.
 
         >>> board.add_namespace("emails/**", "leased")
         >>> key = board.post_to("emails", {"to": "ann"})
@@ -70,13 +74,14 @@ class PostCalls(ResultWaitCalls):
         """
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         item = replace(item, accept_gaps=accept_gaps)
-        handle = handle_of(lease)
         child = child or ask is not None
-        async with between_waits(self._session, self._run, handle):
-            handle = lease_of_parent(self._session, handle) if child else handle
-            with taking_name(self._session, handle, name):
-                posted = await self._post_unnamed(
-                    item, attach, hidden, progress, handle, idempotency_key, child=child, ask=ask, name=name
+        client = posting_as(self, lease)
+        job = parent_of_post(client) if child else job_of_post(client)
+        needs_lease = child or bool(lease)
+        async with between_waits(client):
+            with taking_name(client._session, job, name):
+                posted = await client._post_unnamed(
+                    item, attach, hidden, progress, job, needs_lease, idempotency_key, child=child, ask=ask, name=name
                 )
         return posted.key
 
@@ -106,10 +111,11 @@ class PostCalls(ResultWaitCalls):
         deadline = deadline_after(timeout)
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         item = replace(item, accept_gaps=accept_gaps)
-        handle = handle_of(lease)
-        async with between_waits(self._session, self._run, handle):
-            posted = await self._post_unnamed(
-                item, attach, hidden, progress, handle, idempotency_key, needs_result=True
+        client = posting_as(self, lease)
+        job = job_of_post(client)
+        async with between_waits(client):
+            posted = await client._post_unnamed(
+                item, attach, hidden, progress, job, bool(lease), idempotency_key, needs_result=True
             )
         return await self._await_result(posted.key, deadline, since=posted.rev or None)
 
@@ -119,14 +125,15 @@ class PostCalls(ResultWaitCalls):
         attach: Attach,
         hidden: Hidden,
         progress: Progress | None,
-        lease: str | None,
+        job: Job,
+        needs_lease: bool,
         idempotency_key: str | None,
         needs_result: bool = False,
         child: bool = False,
         ask: str | None = None,
         name: str | None = None,
     ) -> Result:
-        """Post an item. A `lease` of None stands for that of the caller's job, if any, and "" for no lease."""
+        """Post an item. With `needs_lease`, it is posted only while the job's lease holds."""
         session = self._session
         body = asking(item_json(item), ask)
         body["to"] = body.pop("key")
@@ -136,23 +143,30 @@ class PostCalls(ResultWaitCalls):
         if idempotency_key:
             # The caller's key makes such a name needless. But the key may come from an earlier post that got no answer.
             # The request must then be the same as before, with that post's lease and call.
-            handle, call = session.unanswered_posts.get(idempotency_key, (lease, None))
+            handle, call = session.unanswered_posts.get(idempotency_key, (job.handle if needs_lease else "", None))
         else:
-            handle = lease_of_job(session) if lease is None else lease
-            call = name_call(session, handle, body) if handle and name is None else None
+            handle = job.handle
+            call = name_call(session, job, body) if handle and name is None else None
         body |= given(name=name, call=call, repost_removed=needs_result or None)
         if child:
-            body |= child_members(session, handle)
+            body |= child_members(session, job)
         request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
         try:
             return checked(await send_in_turn(self._send, request))
         except LeaseLost:
-            if lease is not None or idempotency_key or not was_ended_by_job(handle):
+            if needs_lease or idempotency_key or not was_ended_by(job):
                 raise
             # The job has ended its lease without waiting for this post, so nobody would see the error.
             # Post the item without a lease instead.
             return await self._post_unnamed(
-                item, attach, hidden, progress, lease="", idempotency_key=None, needs_result=needs_result
+                item,
+                attach,
+                hidden,
+                progress,
+                Job(),
+                needs_lease=False,
+                idempotency_key=None,
+                needs_result=needs_result,
             )
         except UnknownOutcome as error:
             if handle and call and error.idempotency_key:
@@ -186,75 +200,81 @@ _own_calls: WeakKeyDictionary[Hold, _Calls] = WeakKeyDictionary()
 _borrowed_calls: dict[str, _Calls] = {}  # By the handles of leases that another process has claimed.
 
 
-def lease_of_job(session: Session) -> str | None:
-    """Return the handle of the item that the caller works on."""
-    board = session.config.board, session.incarnation
-    origins = list(origins_on(*board, place_of_caller().origins))
-    # Only an item of this very process counts. A forked process inherits the context of the job that started it,
-    # but in a process pool it serves later jobs too.
-    origin = next((origin for origin in origins if origin.pid == os.getpid()), None)
-    if not origin:
-        may_serve_job = origins or threading.current_thread() is not threading.main_thread()
-        if may_serve_job and has_running_job(*board):
-            raise ValueError(
-                "nothing was posted, because post_to cannot tell whether this thread or process works for a job, and a "
-                "job that runs again would post again: pass lease=lease.handle, or lease='' for a post of no job"
-            )
-        return None
-    if not origin.alone:  # The item is part of a batch.
-        raise ValueError("a batch must say for which of its items it posts: write post_to(queue, value, lease=lease)")
-    if hold := hold_of(origin):
-        may_use = not hold.ended and hold.session.credentials() == session.credentials()
-        return str(hold.grant["lease"]) if may_use else None
-    return setting(None, "LEASE") or None
+def posting_as(client: C, lease: ItemGrant | str | None) -> C:
+    """Return the client for a post with this `lease=`."""
+    if lease is None:
+        return client
+    if isinstance(lease, ItemGrant):
+        return client._bound_to(Job(lease._hold.grant["lease"], lease._hold))
+    return client._bound_to(Job(lease, _hold_with(client._session, lease)))
 
 
-def lease_of_parent(session: Session, handle: str | None) -> str:
-    """Return the handle under which a child is posted."""
-    if handle is None:
-        handle = lease_of_job(session)
-    if handle:
-        return handle
-    raise ValueError(
-        "a child or a question needs a running job as its parent: post inside a job or the block of a claim, "
-        "and from a thread of your own pass lease=lease"
+def _hold_with(session: Session, handle: str) -> Hold | None:
+    holds = (*holds_behind(), *listed_holds(session)) if handle else ()
+    return next((hold for hold in holds if hold.grant.get("lease") == handle), None)
+
+
+def job_of_post(client: Client) -> Job:
+    """Return whose a post without a key is, or refuse one that may be a job's and does not say so."""
+    if client._job:
+        return client._job
+    board = client._session.config.board, client._session.incarnation
+    origin = next(origins_on(*board), None)
+    may_serve_job = threading.current_thread() is not threading.main_thread() and has_running_job(*board)
+    if not (origin or may_serve_job):
+        return Job()
+    if not origin or hold_of(origin):
+        way = "call it on lease.board, as in lease.board.post_to(queue, value)"
+    elif origin.alone:  # `raftboard work` has started this process.
+        way = "call it on lease.board, inside `with board.adopt() as lease:`"
+    else:
+        way = "pass the `lease` of one of the batch's items as lease="
+    error = ValueError(
+        "nothing was posted, because this client cannot tell which job a child or a post without a key belongs to, "
+        f'and a job that runs again would post again: {way}, or pass lease="" for a post of no job'
     )
+    for hold in holds_behind():
+        hold.unfit_values.append(error)  # Every attempt would meet it, so a job that fails with it is parked.
+    raise error
 
 
-def child_members(session: Session, handle: str | None) -> Object:
+def parent_of_post(client: Client) -> Job:
+    """Like `job_of_post`, for a child."""
+    job = job_of_post(client)
+    if not job.handle:
+        raise ValueError("a child or a question needs a running job as its parent: post it through lease.board")
+    return job
+
+
+def child_members(session: Session, job: Job) -> Object:
     """Return what a post of children adds to its body.
 
     It names the enclosing step, because the board must know that a later run may skip this post together with that
     step.
     """
-    place = place_of_caller()
-    # A thread that a step has started knows neither its item nor its step. So it may belong to any step that runs.
-    hold = None if place.origins else _hold_of_poster(session, handle)
-    may_be_thread_of_step = bool(hold and hold.steps.running())
+    place, hold = job.place, _if_held_here(session, job.hold)
     if place.steps:
         step = place.steps[-1]
-    elif place.graph_task or may_be_thread_of_step:
+    elif place.graph_task or (hold and may_serve_step(hold)):
         step = _OWN_CHECKPOINT
     else:
-        step = setting(None, "STEP") if handle == setting(None, "LEASE") else ""
+        step = setting(None, "STEP") if job.handle == setting(None, "LEASE") else ""
     return given(child=True, step=step or None)
 
 
 @asynccontextmanager
-async def between_waits(session: Session, run: Runner, handle: str | None) -> AsyncIterator[None]:
-    """Keep a wait from ending the caller's job in the middle of a post, and a suspended job from posting."""
-    if not (hold := _hold_of_poster(session, handle)):
+async def between_waits(client: Client) -> AsyncIterator[None]:
+    """Keep a wait from ending the job in the middle of a post, and a suspended job from posting."""
+    session, job = client._session, client._job
+    if not (hold := _if_held_here(session, job.hold if job else _hold_around_caller(session))):
         yield
         return
     call = object()  # Identifies this post at the gate, which keeps the job's posts and waits apart.
+    place = job.place if job else place_of_caller()
     failed = True
     try:
-        await hold.gate.enter(call, run, is_inside_step=bool(place_of_caller().steps))
-        # If a job has waited and runs again, the board accepts its repeated post only if the request says which item
-        # the job works on. A function in a thread pool has no item of its own, so it is given the lease's item here.
-        must_name_item = not own_origins() and _has_waited(hold)
-        with writes_for(hold, alone=True) if must_name_item else nullcontext():
-            yield
+        await hold.gate.enter(call, client._run, is_inside_step=bool(place.steps) or may_serve_step(hold))
+        yield
         failed = False
     except Error as error:
         if error.json.get("field") in _LASTING_REFUSALS:
@@ -264,35 +284,32 @@ async def between_waits(session: Session, run: Runner, handle: str | None) -> As
         hold.gate.leave(call, failed=failed)
 
 
-def _has_waited(hold: Hold) -> bool:
-    return any(attempt.get("reason", "").startswith("waits at ") for attempt in hold.grant.get("previous", ()))
+def _hold_around_caller(session: Session) -> Hold | None:
+    """Return the lease of the job that the caller runs in. A task that outlives its job may serve the next one."""
+    for origin in origins_on(session.config.board, session.incarnation):
+        if origin.alone and is_running(origin):
+            return hold_of(origin)
+    return _hold_with(session, setting(None, "LEASE"))
 
 
-def _hold_of_poster(session: Session, handle: str | None) -> Hold | None:
-    for origin in origins_on(session.config.board, session.incarnation, place_of_caller().origins):
-        is_here = origin.alone and origin.pid == os.getpid()
-        hold = hold_of(origin)
-        if is_here and hold and handle in (None, hold.grant["lease"]):
-            return hold
-    handle = setting(None, "LEASE") if handle is None else handle
-    holds = listed_holds(session) if handle else ()
-    return next((hold for hold in holds if hold.grant.get("lease") == handle), None)
+def _if_held_here(session: Session, hold: Hold | None) -> Hold | None:
+    """A forked process has only a copy of its parent's hold."""
+    return hold if hold and hold.session.engine is session.engine else None
 
 
-def was_ended_by_job(handle: str | None) -> bool:
-    """Whether the caller's own job has ended this lease, as opposed to the board having taken it away."""
-    holds = filter(None, map(hold_of, place_of_caller().origins))
-    return any(hold.grant.get("lease") == handle and (hold.ended or hold.ending) for hold in holds)
+def was_ended_by(job: Job) -> bool:
+    """Whether the job itself has ended its lease, as opposed to the board having taken it away."""
+    return bool(job.hold and (job.hold.ended or job.hold.ending))
 
 
-def name_call(session: Session, handle: str, body: Object) -> str:
+def name_call(session: Session, job: Job, body: Object) -> str:
     """Return the name under which the board recognizes this post in a later attempt.
 
     It depends on what is posted and on the enclosing steps, but not on the order of the calls, which may differ between
     attempts. Equal calls get rising numbers.
     """
-    is_inherited = handle == setting(None, "LEASE")
-    place = place_of_caller()
+    is_inherited = job.handle == setting(None, "LEASE")
+    place = job.place
     files = sorted((file["name"], file["sha256"]) for file in body.get("attachments", ()))
     lists = {name: sorted(body.get(name) or ()) for name in ("needs", "after")}
     # The delay may differ between attempts, so it is no part of the name.
@@ -301,30 +318,27 @@ def name_call(session: Session, handle: str, body: Object) -> str:
     digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
     # Each run of a graph numbers its calls anew, because after an interrupt a node runs again and repeats its posts.
     counted = f"{digest}/{place.graph_run}"
-    if calls := _calls_in_memory(session, handle):
+    if calls := _calls_in_memory(session, job):
         return f"{digest}-{calls.next_number(counted)}"
     # Other processes count apart from the one that claimed the lease, so their names must differ from its names.
-    return f"{digest}-{'' if is_inherited else 'shared-'}{_shared_number(handle, counted, is_inherited)}"
+    return f"{digest}-{'' if is_inherited else 'shared-'}{_shared_number(job.handle, counted, is_inherited)}"
 
 
-def _calls_in_memory(session: Session, handle: str) -> _Calls | None:
+def _calls_in_memory(session: Session, job: Job) -> _Calls | None:
     """Return the calls under a lease that this process has claimed itself. Those of any other are counted in files."""
-    is_inherited = handle == setting(None, "LEASE")
-    holds = filter(None, map(hold_of, place_of_caller().origins))
-    for hold in *holds, *listed_holds(session):
-        is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
-        if is_own and hold.grant.get("lease") == handle:
-            return _own_calls.setdefault(hold, _Calls())
-    return None
+    hold = _if_held_here(session, job.hold)
+    if not hold or hold.adopted or job.handle == setting(None, "LEASE"):
+        return None
+    return _own_calls.setdefault(hold, _Calls())
 
 
 @contextmanager
-def taking_name(session: Session, handle: str | None, name: str | None) -> Iterator[None]:
+def taking_name(session: Session, job: Job | None, name: str | None) -> Iterator[None]:
     """Reserve the name of a child for this attempt. Like a step that has failed, a failed post may be tried again."""
-    if name is None or not handle:
+    if name is None or not (job and job.handle):
         yield
         return
-    give_back = _take_name(session, handle, name)
+    give_back = _take_name(session, job, name)
     if not give_back:
         message = f"this run has used the name {name!r} for a child already, so this post would get that child"
         hint = "give each child its own name; in a loop, put the index into the name"
@@ -336,14 +350,14 @@ def taking_name(session: Session, handle: str | None, name: str | None) -> Itera
         raise
 
 
-def _take_name(session: Session, handle: str, name: str) -> Callable[[], object] | None:
+def _take_name(session: Session, job: Job, name: str) -> Callable[[], object] | None:
     """Return a function that gives the name back, or None if it is taken."""
-    if calls := _calls_in_memory(session, handle):
+    if calls := _calls_in_memory(session, job):
         names, call = calls.names, object()
         return (lambda: names.pop(name)) if names.setdefault(name, call) is call else None
-    is_inherited = handle == setting(None, "LEASE")
+    is_inherited = job.handle == setting(None, "LEASE")
     try:
-        path = (_job_dir() if is_inherited else lease_dir(handle)) / f"name-{_sha256(handle + name)}"
+        path = (_job_dir() if is_inherited else lease_dir(job.handle)) / f"name-{_sha256(job.handle + name)}"
         path.touch(exist_ok=False)
     except FileExistsError:
         return None

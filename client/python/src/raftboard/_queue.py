@@ -18,7 +18,7 @@ from ._job_context import writes_under
 from ._lease import AsyncLease, ItemGrant, handle_of
 from ._origin import inherited_depth
 from ._patterns import pattern_in_key, queue_pattern
-from ._posting import between_waits, child_members, lease_of_parent, send_in_turn, taking_name
+from ._posting import between_waits, child_members, parent_of_post, posting_as, send_in_turn, taking_name
 from ._records import Object, Result, Step, encode, given, millis
 from ._request import Request, get
 from ._rules import Counts
@@ -56,10 +56,10 @@ class QueueCalls(Client):
         With a handle in `lease`, the item is posted only while you hold that lease. See `upload` for `progress`.
         With `accept_identical`, it is no conflict if the item exists with the same value, files and options.
 
-        A job passes `child=True` for an item that it will wait for. The board keeps that item until the job's own has
-        ended, and the job may post it again when it runs again. With `ask="ann"`, the item is a child that only Ann
-        can answer, and that no worker takes. A child with a `name` is like a step: its first value and key stand,
-        whatever later runs pass. A run may use each name once.
+        A job calls it on `lease.board` with `child=True` for an item that it will wait for. The board keeps that item
+        until the job's own has ended, and the job may post it again when it runs again. With `ask="ann"`, the item is a
+        child that only Ann can answer, and that no worker takes. A child with a `name` is like a step: its first value
+        and key stand, whatever later runs pass. A run may use each name once.
 
         With `signal`, the item is done at once, with `value` as its result. A job gets it by waiting for the key with
         a timeout. The same signal again changes nothing.
@@ -75,19 +75,19 @@ class QueueCalls(Client):
         members = asking(item_json(item), ask) | given(accept_identical=bool(accept_identical) or None)
         members |= given(name=name, accept_gaps=bool(accept_gaps) or None, signal=bool(signal) or None)
         body = encode(members)
-        handle = handle_of(lease)
+        client = posting_as(self, lease)
+        parent = parent_of_post(client) if child else None
         # In a job, this keeps a wait from suspending the job in the middle of the post.
-        async with between_waits(self._session, self._run, handle):
-            if child:
-                handle = lease_of_parent(self._session, handle)
-                members |= child_members(self._session, handle)
+        async with between_waits(client):
+            if parent:
+                members |= child_members(self._session, parent)
                 body = encode(members)
-            query = {"lease": handle}
+            query = {"lease": parent.handle if parent else handle_of(lease)}
             if attach and (files := await self._attach(attach, hidden, progress)):
                 body = encode(members | {"attachments": files})
             request = Request("POST", "items", body, query, key=idempotency_key or None)
-            with taking_name(self._session, handle, name):
-                return self._checked(await send_in_turn(self._send, request))
+            with taking_name(self._session, parent, name):
+                return self._checked(await send_in_turn(client._send, request))
 
     async def post_all(
         self,
@@ -113,17 +113,18 @@ class QueueCalls(Client):
         """
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
-        handle, listed = handle_of(lease), list(items)
-        async with between_waits(self._session, self._run, handle):
-            handle = lease_of_parent(self._session, handle) if child else handle
-            posted = await self._post_list(listed, wait, handle, progress, child)
+        client, listed = posting_as(self, lease), list(items)
+        parent = parent_of_post(client) if child else None
+        handle = parent.handle if parent else handle_of(lease)
+        async with between_waits(client):
+            of_children = child_members(self._session, parent) if parent else {}
+            posted = await client._post_list(listed, wait, handle, progress, of_children)
         posted._keys = [item.key for item in listed]
         return posted
 
     async def _post_list(
-        self, items: list[Item], wait: float, lease: str | None, progress: Progress | None, child: bool
+        self, items: list[Item], wait: float, lease: str | None, progress: Progress | None, of_children: Object
     ) -> Posted:
-        of_children = child_members(self._session, lease) if child else {}
         backlog = await self._run.compute(prepare, items)
         # A single request needs no check, because the board takes all of it or nothing.
         if len(backlog.requests) > 1:
@@ -282,7 +283,7 @@ class QueueCalls(Client):
     async def _acquire(self, claim: Claim, wait: float) -> list[AsyncLease]:
         await self._run(claim.acquire(wait))
         claim.delivered = True
-        return [AsyncLease(hold.grant, hold, self._run) for hold in claim.holds]
+        return [AsyncLease(hold, self) for hold in claim.holds]
 
     async def work(
         self,

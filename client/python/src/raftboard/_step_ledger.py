@@ -8,12 +8,12 @@ from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
-from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
 from ._causes import Suspended
 from ._engine import Coro, Runner, now
+from ._variables import Variable
 
 # Before a step runs, a read normally checks that the lease still holds. For so many seconds after the claim, or after a
 # step was stored, that check is not needed.
@@ -57,7 +57,7 @@ class StepCall:
     ended: Future[None] = field(default_factory=Future)
 
 
-enclosing_calls: ContextVar[tuple[StepCall, ...]] = ContextVar("raftboard_steps", default=())
+enclosing_calls: Variable[tuple[StepCall, ...]] = Variable("raftboard_steps", default=())
 
 
 class StepLedger:
@@ -107,6 +107,9 @@ class StepLedger:
         is_new = self.knows_all and self._forks == _forks and name.calls == 1
         is_valid = bool(_NAME.fullmatch(name.text)) and len(name.text.encode()) <= MAX_NAME_BYTES
         return is_new and is_valid and now() - self.confirmed_at < CONFIRMED_FOR
+
+    def owns(self, call: StepCall) -> bool:
+        return self._names.get(call.name.text) is call.name
 
     def running(self) -> list[StepCall]:
         with self._lock:

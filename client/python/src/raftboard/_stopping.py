@@ -25,6 +25,7 @@ from ._causes import Interrupted, StopWork, is_interruption, job_frames
 from ._engine import PARTING_TIME, Coro, Engine, T, engine, log, now
 from ._origin import carried_over
 from ._session import Session
+from ._variables import forget_inherited
 
 # Stopping a job
 
@@ -99,6 +100,7 @@ class JobThreads:
 
     def __init__(self, interrupt: bool) -> None:
         self._interrupt = interrupt
+        forget_inherited()
         self._context = contextvars.copy_context()
         self._idle: queue.SimpleQueue[_JobThread] = queue.SimpleQueue()
         self._closed = False

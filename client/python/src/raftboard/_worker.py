@@ -650,7 +650,7 @@ class Worker(BaseWorker[ChainedClaim]):
         while claim.holds and not self._stopping:
             hold = claim.holds[0]
             with self._working_on(claim, [hold]):
-                if not await self._end_without_job(lease := AsyncLease(hold.grant, hold, run)):
+                if not await self._end_without_job(lease := AsyncLease(hold, self.client)):
                     async with self._storing_failed([hold]):
                         await self._attempt(claim, lease)
             # The series ends if no completion has brought a next item. If the board has refused the claim for one,

@@ -15,12 +15,11 @@ def ask(*prompt: str) -> str:
         return str(answer.read().decode())
 
 
-def post_part(name: str, topic: str) -> str:
-    value = {"topic": topic, "release": os.environ["RELEASE"]}
-    return board.post_to(f"{queue}/parts", value, child=True, name=name)
-
-
 def job(lease: raftboard.Lease) -> Any:
+    def post_part(name: str, topic: str) -> str:
+        value = {"topic": topic, "release": os.environ["RELEASE"]}
+        return lease.board.post_to(f"{queue}/parts", value, child=True, name=name)
+
     def wait(name: str, keys: list[str]) -> list[str]:
         return list(lease.wait_for(name, keys, timeout=DAY).values())
 
@@ -30,7 +29,7 @@ def job(lease: raftboard.Lease) -> Any:
     parts = wait("parts", [post_part(topic, topic) for topic in ("price", "terms")])
     signals = wait("early", [f"{queue}/early"]) + wait("late", [f"{queue}/late"])
     offer = lease.step("offer", ask, "offer", *signals)
-    board.post(f"{queue}/colour", offer, ask="boss")
+    lease.board.post(f"{queue}/colour", offer, ask="boss")
     (colour,) = wait("colour", [f"{queue}/colour"])
     letter = lease.step("letter", ask, "letter", colour)
     review = wait("review", [post_part("review", f"review-{colour}")])

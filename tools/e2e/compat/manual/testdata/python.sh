@@ -12,6 +12,8 @@ fragment 5.py 'import subprocess
 board.add_namespace("emails/**", "leased")
 subprocess.Popen(["raftboard", "work", "emails/**", "-q", "--", "echo", "sent"])' 'assert board.result(key) == "sent"'
 
+# A job now posts through lease.board, as breaks.txt says.
+sed -i 's/board.post_to/lease.&/' 6.py
 fragment 6.py '' '
 board.post("claims/report", ["a b", "c"])
 with __import__("contextlib").suppress(raftboard.Suspended), board.claim("claims/report") as lease:
