@@ -3,6 +3,7 @@ import { setting } from "./access.js";
 import type { Attempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
 import { currentAttempt } from "./context.js";
+import { readCounts } from "./counts.js";
 import { deleteMatching, warnOfKeysBelow } from "./deleting.js";
 import { failure, hasCode, Permanent, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
@@ -23,6 +24,7 @@ import { postList } from "./post-list.js";
 import { readResults } from "./queue.js";
 import { awaitResult, deadlineAfter } from "./result.js";
 import { type Call, randomName, Session } from "./session.js";
+import { cancel, retry } from "./steering.js";
 import { backoff, pause } from "./time.js";
 import type * as api from "./types.js";
 import { warnOfUnknownWords } from "./unknown-members.js";
@@ -133,8 +135,8 @@ export class Board {
    * @example
    * ```ts
    * await board.post("claims/a", 1);
-   * const { counts } = await board.request("GET", "queue", { query: { pattern: "claims/*" } });
-   * console.log(counts.ready); // => 1
+   * const { changed } = await board.request("POST", "items/edit", { body: { key: "claims/a", priority: 0 } });
+   * console.log(changed); // => 1
    * ```
    */
   async request<T = api.Answer>(method: string, path: string, options: api.RequestOptions = {}): Promise<T> {
@@ -181,8 +183,7 @@ export class Board {
     for (const one of pattern) checkText(one, 'view("findings/**", { about: "deadlock" })');
     refuseUnknownOptions("view", options);
     const { pin, about, limitTokens, mine, signal } = options;
-    const inherited = this.#isInherited() ? { key: setting("KEY") ?? setting("BATCH_ITEM"), generation: setting("GENERATION") } : {};
-    const { key: item, generation } = this.#attempt()?.lease.grant ?? inherited;
+    const { key: item, generation } = this.#attempt()?.lease.grant ?? this.#inheritedItem();
     // A job names its item and generation, so that the board can tell its writes from those of other jobs with the same name.
     const whose = item && !mine ? { item, generation } : { mine };
     const query = { pattern, pin, about: about?.toWellFormed(), limit_tokens: limitTokens, ...whose };
@@ -328,6 +329,32 @@ export class Board {
         return this.#mutate(key, change, options, attempts + 1);
       }
     });
+  }
+
+  /** Marks a key, "KEY@VERSION" or "msg:17" as wrong. Its entry shows that, as do those that cite it. */
+  async invalidate(ref: string, options: api.CallOptions & { reason?: string } = {}): Promise<void> {
+    checkText(ref, 'invalidate("facts/sea@1", { reason: "it is rough" })');
+    refuseUnknownOptions("invalidate", options);
+    const { reason, ...call } = options;
+    await this.#send("POST", "invalidate", { ...call, body: { ref, reason } });
+  }
+
+  /**
+   * Sends a message to names, to the keys of items, or to "all". "human" reaches a person. It is not private.
+   * If `job.board` or a job of `raftboard work` sends it, the replies also reach later attempts at the item.
+   */
+  async send(to: string | readonly string[], text: string, options: api.SendOptions = {}): Promise<api.Sent> {
+    if (typeof text !== "string") {
+      throw new TypeError('send takes a name and a text; to add an item to a queue, write `await board.postTo("emails", value)`');
+    }
+    refuseUnknownOptions("send", options);
+    const { replyTo, person, ...call } = options;
+    const item = this.#bound?.lease.grant.key ?? this.#inheritedItem().key;
+    const body = { to: [to].flat(), text, reply_to: replyTo, person };
+    const { message, rev, absent = [], warning } = await this.#send<api.Answer>("POST", "inbox", { ...call, body, query: { item } });
+    if (warning) this.#session.warn(warning);
+    if (absent.length) this.#session.warn(`nobody called ${absent.join(" or ")} is here: message ${message} waits in that inbox`);
+    return { message, rev, absent };
   }
 
   /**
@@ -547,6 +574,37 @@ export class Board {
     return guidedResults(pattern, rows);
   }
 
+  /** Counts the items of a pattern, or of a queue such as "emails", by their status. */
+  async counts(pattern: string, options: Abortable = {}): Promise<api.Counts> {
+    checkText(pattern, 'counts("emails/*")');
+    refuseUnknownOptions("counts", options);
+    return readCounts(this.#session, pattern, options);
+  }
+
+  /**
+   * Withdraws the unfinished items of a key, a pattern or a list of keys, and stops their jobs. If some of several items must stay,
+   * it changes the others and throws the code "not_ready", with the counts in `details`.
+   *
+   * @example
+   * ```ts
+   * await board.postAll([{ key: "claims/a", value: 1 }, { key: "claims/b", value: 2 }]);
+   * await board.cancel("claims/*", { reason: "the wrong model" });
+   * await board.retry("claims/a", { status: "cancelled" });
+   * const { ready, cancelled } = await board.counts("claims/*");
+   * console.log(ready, cancelled); // => 1 1
+   * ```
+   */
+  async cancel(items: string | readonly string[], options: api.CancelOptions = {}): Promise<api.Steered> {
+    refuseUnknownOptions("cancel", options);
+    return cancel({ send: (...request) => this.#send(...request), warn: this.#session.warn }, items, options);
+  }
+
+  /** Puts parked items back into the queue, or those of another `status`. It selects items and throws as `cancel` does. */
+  async retry(items: string | readonly string[], options: api.RetryOptions = {}): Promise<api.Steered> {
+    refuseUnknownOptions("retry", options);
+    return retry({ send: (...request) => this.#send(...request), warn: this.#session.warn }, items, options);
+  }
+
   /**
    * Claims items, and completes each with what `fn` returns, or fails it with what `fn` throws. The worker outlives outages.
    *
@@ -728,6 +786,11 @@ export class Board {
   /** Whether the variables that `raftboard work` sets are about this board. */
   #isInherited(): boolean {
     return this.#isOn(setting("BOARD") ?? "default", setting("INCARNATION"));
+  }
+
+  /** The item that `raftboard work` has started this process for, or the first of its batch. */
+  #inheritedItem(): { key?: string; generation?: string } {
+    return this.#isInherited() ? { key: setting("KEY") ?? setting("BATCH_ITEM"), generation: setting("GENERATION") } : {};
   }
 
   /** Says whose post this is, for one that a later attempt must recognize: a child, or an item without a key. */

@@ -13,7 +13,7 @@ const ABSENT_MEMBERS = new Set(
   attach complete ack fail park discard retry release spawn wait waitForEvent waitForChildren moveToWaitingChildren getChildrenValues
   sleepUntil moveToDelayed`.split(/\s+/),
 );
-const BOARD_MEMBERS = new Set("post postTo postAll postAndWait tools append set mutate search lock".split(" "));
+const BOARD_MEMBERS = new Set("post postTo postAll postAndWait tools append set mutate search lock send".split(" "));
 const WAYS_TO_END = "return its result, or throw to fail it; Permanent parks the item, and RetryAfter puts it back";
 
 /** `complain` parks the item. `onHandle` is called when the job reads its lease or its grant. */

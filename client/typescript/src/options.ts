@@ -4,6 +4,7 @@ const PROVENANCE = ["summary", "source", "cites"];
 const WRITE = [...PROVENANCE, "lease", "signal", "idempotencyKey"];
 const ITEM = ["priority", "delayMs", "needs", "after", "acceptGaps", "assignee", "attachments"];
 const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert", "keyFile", "serverName", "as", "name"];
+const STEERING = ["status", "dependents", "dryRun", "signal", "idempotencyKey"];
 const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs"];
 
 export const SCHEDULE_EXAMPLE = 'await board.addTrigger("nightly", { cron: "0 22 * * *", post: "claims/nightly/" })';
@@ -25,6 +26,8 @@ const OPTIONS = {
   set: ["ifVersion", ...WRITE],
   append: ["unique", ...WRITE],
   mutate: ["default", ...PROVENANCE, "lease", "signal"],
+  invalidate: ["reason", "signal", "idempotencyKey"],
+  send: ["replyTo", "person", "signal", "idempotencyKey"],
   lock: ["waitMs", "ttlMs", "signal"],
   search: ["pattern", "limit", "offset", "signal"],
   post: ["acceptIdentical", "child", "ask", "name", ...ITEM, ...WRITE],
@@ -35,6 +38,9 @@ const OPTIONS = {
   postAll: ["child", "waitMs", "lease", "signal"],
   "an item of postAll": ["key", "value", ...ITEM, ...PROVENANCE],
   results: ["waitMs", "partial", "outdated", "signal"],
+  counts: ["signal"],
+  cancel: ["reason", "children", ...STEERING],
+  retry: ["note", "forgetSteps", "fromStep", "outdated", ...STEERING],
   work: ["concurrency", "untilEmpty", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", "signal", "drainTimeoutMs", "handleSignals"],
   waitFor: ["timeoutMs", "partial", "any"],
   answer: ["signal", "idempotencyKey"],

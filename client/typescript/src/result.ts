@@ -48,13 +48,11 @@ function explained(error: unknown, key: string): unknown {
   if (["timeout", "unavailable"].includes(error.code)) {
     return new RaftboardError({ ...error.details, key, hint: `the item stays, and \`await board.result("${key}")\` goes on waiting` });
   }
-  if (field === "invalidated") return withHint(error, `to redo it: \`raftboard retry ${key} --status done\``);
+  const retry = (options: string) => `\`await board.retry("${key}", { ${options} })\``;
+  if (field === "invalidated") return withHint(error, `to redo it: ${retry('status: "done"')}`);
   if (field === "outdated") {
-    return withHint(error, `to redo it: \`raftboard retry ${key} --outdated\`; to use it as it is: \`raftboard accept ${key}\``);
+    return withHint(error, `to redo it: ${retry("outdated: true")}; to use it as it is: \`raftboard accept ${key}\``);
   }
   if (!["parked", "cancelled"].includes(field)) return error;
-  return withHint(
-    error,
-    `to run it again: \`await board.request("POST", "items/retry", { body: { key: "${key}", status: "${field}" } })\``,
-  );
+  return withHint(error, `to run it again: ${retry(`status: "${field}"`)}`);
 }

@@ -213,6 +213,74 @@ export interface ItemResult<Result, Input> extends Pick<http.ItemResult, ResultM
   result_warnings?: string[];
 }
 
+/** The number of items in each status. */
+export interface Counts extends Required<Pick<http.Counts, ItemStatus>> {}
+
+export type ItemStatus = "ready" | "delayed" | "blocked" | "held" | "parked" | "done" | "cancelled";
+
+export interface SteerOptions extends CallOptions {
+  /** Selects only the items with one of these statuses. */
+  status?: ItemStatus | readonly ItemStatus[];
+  /** Only counts. It does not throw for items that would have to stay, so read `left_alone`. */
+  dryRun?: boolean;
+}
+
+export interface CancelOptions extends SteerOptions {
+  reason?: string;
+  /** Also cancels the items that need them. */
+  dependents?: boolean;
+  /** Also cancels the children of their jobs, and theirs, even below items that are done. Otherwise a warning names those. */
+  children?: boolean;
+}
+
+export interface RetryOptions extends Omit<SteerOptions, "status"> {
+  /** The default is "parked". With null, `forgetSteps` and `fromStep` also take the items that wait in the queue. */
+  status?: SteerOptions["status"] | null;
+  /** The next job finds it in `job.grant.retried`. */
+  note?: string;
+  /** Also redoes the done and held items that used an earlier result. */
+  dependents?: boolean;
+  /** The items start afresh, instead of resuming after their stored steps. */
+  forgetSteps?: boolean;
+  /** The job of one key forgets the step or wait of this name, and all that came after it. */
+  fromStep?: string;
+  /** Selects the outdated items instead of a status, and also redoes the outdated ones that they were made from. */
+  outdated?: boolean;
+}
+
+type CancelMember = "changed" | "dependents" | "held" | "forbidden" | "children" | "children_left" | "children_left_keys" | "dry_run";
+type RetryMember = "skipped" | "outdated" | "outdated_keys" | "withdrawn";
+
+/** What a cancel or a retry has done. Each list has the first ten keys. */
+export interface Steered
+  extends Required<Pick<http.Answers["cancelItems"], CancelMember>>,
+    Required<Pick<http.Answers["retryItems"], RetryMember>> {
+  /** The items that were cancelled or redone along with the `changed` ones. */
+  dependents: number;
+  /** The leases that the call has ended. */
+  held: number;
+  /** The unfinished items that the cancelled ones have as children, or waited for. */
+  children_left: number;
+  /** The items that still rest on a result which the retry has sent back. */
+  outdated: number;
+  /** The items that triggers had posted for such a result, and that the retry has cancelled. */
+  withdrawn: number;
+  /** After a dry run, the items that would stay: you may not change the `forbidden` ones, and the `skipped` ones cannot run again. */
+  left_alone: number;
+}
+
+export interface SendOptions extends CallOptions {
+  /** The number of the message that this one answers. Its author gets it too, so `to` may be []. */
+  replyTo?: number;
+  /** A person has written it. Only such a reply closes a question to "human". */
+  person?: boolean;
+}
+
+export interface Sent extends Pick<http.Answers["sendMessage"], "message" | "rev" | "absent"> {
+  /** The recipients that have left or ended, or are unknown. */
+  absent: string[];
+}
+
 export interface Tool<Schema> {
   description: string;
   inputSchema: Schema;

@@ -3,7 +3,8 @@
 const EVERYDAY_CALLS =
   "get(key), set(key, value), mutate(key, fn), append(key, value), list(pattern), deleteAll(pattern), watch(pattern), search(text), " +
   "lock(name, fn), postTo(queue, value), postAndWait(queue, value), work(pattern, fn), results(pattern), postAll(items), " +
-  'history(key), view(pattern), upload(paths) and download(key, directory); request(method, path) has the rest, such as "items/cancel", "items/retry", "queues", "inbox", "claims", "trace" and "invalidate"';
+  "counts(pattern), cancel(pattern), retry(pattern), invalidate(ref), send(name, text), history(key), view(pattern), upload(paths) and " +
+  'download(key, directory); request(method, path) has the rest, such as "items/edit", "queues", "inbox", "claims" and "trace"';
 
 /** Promises, printers and test frameworks look for these on any object. */
 const PROBED = /^([^a-z]|(to|is)[A-Z]|(then|inspect|href|length|name|nodeType|tagName|asymmetricMatch)$)/;

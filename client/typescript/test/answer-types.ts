@@ -26,6 +26,8 @@ export type Checks = [
   None<Misfits<api.Hits, http.Answers["find"]>>,
   None<Misfits<api.Posted, http.Answers["postItems"]>>,
   None<Misfits<api.ItemResult<unknown, unknown>, http.ItemResult>>,
+  None<Misfits<api.Counts, With<http.Counts, "cancelled">>>, // The client fills in what the node leaves out.
+  None<Misfits<api.Sent, With<http.Answers["sendMessage"], "absent">>>,
   None<Misfits<api.WaitRow, http.AwaitedItem>>,
   None<Misfits<api.TriggerChange, http.TriggerChange>>,
   None<Misfits<api.Trigger, http.Trigger>>,

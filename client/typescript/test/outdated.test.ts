@@ -20,7 +20,7 @@ test("an outdated result is read only on request, until it is accepted", { timeo
   await finish();
 
   const remedy = /outdated.*raftboard retry claims\/sum --outdated.*raftboard accept claims\/sum/s;
-  await assert.rejects(board.result("claims/sum"), remedy);
+  await assert.rejects(board.result("claims/sum"), /board.retry\("claims\/sum", { outdated: true }\).*raftboard accept claims\/sum/s);
   await assert.rejects(rows({ waitMs: 60_000 }), remedy);
   assert.deepEqual(await rows({ partial: true }), ["10 good"]);
   assert.deepEqual(await rows({ outdated: true }), ["10 good", "20 outdated"]);
