@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"raftboard/cmd/raftboard/bench"
+	"raftboard/tools/peerbench/internal/rig"
 )
 
 const (
@@ -57,18 +58,7 @@ func parse() (s settings, err error) {
 	case min(s.rounds, s.jobs, s.slots, s.nodes) < 1:
 		return s, errors.New("--rounds, --jobs, --slots and --nodes must be above zero")
 	}
-	return s, errors.Join(checkChoice("clients", s.clients), checkChoice("steps", s.steps))
-}
-
-// checkChoice refuses a word that the flag's default does not list.
-func checkChoice(name string, chosen []string) error {
-	all := flag.Lookup(name).DefValue
-	for _, word := range chosen {
-		if !slices.Contains(strings.Split(all, ","), word) {
-			return fmt.Errorf("--%s: %q is none of %s", name, word, all)
-		}
-	}
-	return nil
+	return s, errors.Join(rig.CheckChoice("clients", s.clients), rig.CheckChoice("steps", s.steps))
 }
 
 func run(ctx context.Context) error {
