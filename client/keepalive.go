@@ -195,7 +195,9 @@ func pace(loops []*Loop, now time.Time) (interval, left time.Duration) {
 	for _, l := range loops {
 		interval = min(interval, l.interval())
 		for _, lease := range l.Leases() {
-			left = min(left, lease.Deadline().Sub(now))
+			if d := lease.Deadline().Sub(now); d > 0 { // haste cannot help a lease that is in doubt
+				left = min(left, d)
+			}
 		}
 	}
 	return interval, left
@@ -312,5 +314,9 @@ func (r renewal) acknowledged(sentAt time.Time) {
 func (l *Lease) coveredBy(floor uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// Only a heartbeat proves that a lease in doubt still holds. Another process of the loop may have taken the news of its end.
+	if l.inDoubt() {
+		return false
+	}
 	return !l.explicit && (l.grantSeq == 0 || l.grantSeq < floor)
 }

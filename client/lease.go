@@ -34,6 +34,7 @@ type Lease struct {
 	watch       *workWatch      // nil if work cannot end
 	keepsOutput atomic.Bool     // this machine has output of the job that could not be stored
 	lastTry     atomic.Bool     // it has reached the attempt limit of the worker that claimed it
+	hasJob      atomic.Bool     // a worker runs its job, or is ending its attempt
 	grantedAt   time.Time
 	timeLimit   time.Duration // that the claim asked for
 
@@ -62,6 +63,9 @@ type Lease struct {
 	limit    time.Time   // when the attempt is over its time limit; zero: it has none
 	timer    *time.Timer // nil until the first check
 	ended    Ended
+
+	mayDoubt  bool      // see KeepInDoubt; guarded by mu
+	doubtedAt time.Time // zero unless the lease is in doubt; guarded by mu
 
 	lastStepAfter time.Duration // from the grant until the board last stored a step; guarded by mu
 
@@ -353,6 +357,7 @@ func (l *Lease) extend(deadline time.Time) {
 		return
 	}
 	l.deadline = deadline
+	l.endDoubt()
 	l.schedule()
 }
 
@@ -377,11 +382,16 @@ func (l *Lease) expire() {
 		}
 		return
 	}
+	ranOut := left < toLimit
+	stays := l.staysInDoubt(ranOut)
 	l.mu.Unlock()
-	if toLimit <= left { // the board ends it too, so it need not be let go
+	switch {
+	case stays: // the renewal that confirms it sets the timer again
+		l.loop.c.keeper.hurry(l.loop)
+	case ranOut:
+		l.Expire()
+	default: // the board ends it too, so it need not be let go
 		l.lose(boardpb.EndedBy_ENDED_BY_TIME_LIMIT, 0, true)
-	} else if l.lose(boardpb.EndedBy_ENDED_BY_EXPIRED, 0, true) {
-		l.loop.addLetGo(l.For()) // the work stops: should the lease still live, it is not renewed
 	}
 }
 

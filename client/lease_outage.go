@@ -15,6 +15,17 @@ func (l *Lease) expiredLocally() bool {
 	return e.OwnClock && e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED
 }
 
+// beginJob makes the loop's keepalives go on renewing a lease that runs out by this client's clock. If the board still has it after
+// the outage, a job that has not stopped can then hand in its result, and has no successor beside it.
+func (l *Lease) beginJob() { l.hasJob.Store(true) }
+
+// endJob undoes beginJob, once the attempt is over.
+func (l *Lease) endJob() {
+	if l.hasJob.Swap(false) && l.expiredLocally() {
+		l.loop.addLetGo(l.For())
+	}
+}
+
 // FinishContext returns a context for handing in finished work, with writes that the board refuses once the lease is over. The
 // context ends with ctx, and when the lease is lost. But it does not end if the lease has only run out because no node answered,
 // even if ctx is the lease's own context. The client then renews the lease until the board refuses, or until the worker stops while

@@ -45,7 +45,7 @@ func TestWhatBecomesOfAJobWhoseSecondStepMeetsTrouble(t *testing.T) {
 		"it is too large to send":   {result: large(5 << 20), ran: "a b", attempts: []string{"jobs/a 1 parked"}},
 		"the board is full":         {result: large(400_000), ran: "a b", attempts: []string{"jobs/a 1 given back"}},
 		"an outage outlasts a call": {trouble: downFor(30 * time.Second), ran: "a b c", attempts: []string{"jobs/a 1 done"}},
-		"and the lease":             {trouble: downFor(3 * time.Minute), ran: "a b c", attempts: []string{"jobs/a 1 lost", "jobs/a 2 done"}},
+		"and the lease":             {trouble: downFor(3 * time.Minute), ran: "a b c", attempts: []string{"jobs/a 1 done", "jobs/a 1 given back"}},
 		"the item is cancelled": {ran: "a b", attempts: []string{"jobs/a 1 cancelled"}, trouble: func(b *jobBoard) {
 			_, err := b.Cancel(b.t.Context(), client.Selection{Pattern: "jobs/a"}, client.CancelOptions{})
 			b.wantError(err, nil)

@@ -367,6 +367,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 		}
 	}()
 	lease.lastTry.Store(w.mayBeLast(lease))
+	lease.beginJob()
 	done, err := w.callOne(ctx, lease)
 	returned = true
 	return w.finish(holding, lease, done, err)

@@ -90,6 +90,7 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 // finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one. holding is the
 // parent of that next lease's context.
 func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (ended Attempt, _ *Lease) {
+	defer lease.endJob()
 	defer lease.endLog()
 	defer func() {
 		if ended.Outcome == AttemptDone {
@@ -149,9 +150,10 @@ func (w *worker) endAfterError(lease *Lease, err error) Attempt {
 	switch {
 	case errors.Is(err, ErrStopWork):
 		return w.giveBack(lease, err)
-	// The lease is lost. This case leaves out a lease that has run out only by this client's clock if the error is no fault of the
-	// item (blameless), as in an outage. The board may still accept such a lease, so the later cases handle it.
-	case errors.Is(context.Cause(lease.Context()), ErrLost) && (!lease.expiredLocally() || !blameless(err)):
+	// An outage has stopped the job, so the item is not to blame. If the board has ended the lease meanwhile, it refuses this.
+	case lease.expiredLocally() && !postpones:
+		return w.giveBack(lease, err)
+	case errors.Is(context.Cause(lease.Context()), ErrLost) && !lease.expiredLocally():
 		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {
 			// A renewal found the lease ended, but not why. A process that the function started may have ended it.
 			return w.lookUp(lease, err)
@@ -183,14 +185,7 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 		next, res, err = lease.completeWith(ctx, holding, done, w.claimOp())
 		return res, err
 	}
-	err := w.insist(lease, send)
-	for errors.Is(err, ErrUnavailable) && lease.expiredLocally() { // the board may still take the result once it is back
-		if w.claiming.Err() != nil || w.b.c.rest(w.claiming, 100*time.Millisecond) != nil {
-			break
-		}
-		err = w.insist(lease, send)
-	}
-	if err != nil {
+	if err := w.insist(lease, send); err != nil {
 		return w.notCompleted(lease, done, err), nil
 	}
 	return lease.attemptWith(AttemptDone, nil), next
@@ -291,7 +286,7 @@ func (w *worker) giveBack(lease *Lease, cause error) Attempt {
 	return lease.attemptWith(AttemptGivenBack, cause)
 }
 
-// insist repeats a command that ends a lease, as long as the lease lives and the command fails for a temporary reason.
+// insist repeats a command that ends a lease, as long as the lease may live and the command fails for a temporary reason.
 // Giving up earlier would throw finished work away.
 func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Result, error)) error {
 	for n := 0; ; n++ {
@@ -304,7 +299,8 @@ func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Resul
 			w.onAnswer(res, err)
 		}
 		mayPass := survivable(err) || errors.Is(err, ErrLimitBoardBytes) && !w.opts.UntilEmpty
-		if !mayPass || last || lease.Context().Err() != nil {
+		mayLive := lease.Context().Err() == nil || lease.expiredLocally() && errors.Is(err, ErrUnavailable)
+		if !mayPass || last || !mayLive {
 			return err
 		}
 		w.report(err)

@@ -83,6 +83,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 	}()
 	for _, lease := range leases {
 		lease.lastTry.Store(w.mayBeLast(lease))
+		lease.beginJob()
 	}
 	leases[0].restOfBatch.Store(new(leases[1:])) // so that the others can share the log of the first
 	results, err := w.callBatch(ctx, leases)

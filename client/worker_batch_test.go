@@ -111,13 +111,13 @@ func TestABatchThatIsCutShortEndsAllItsItems(t *testing.T) {
 		},
 		"lost leases": func(b *jobBoard) {
 			b.wantError(b.workBatch(client.WorkOptions{Duration: 3 * time.Second}, 3, func(ctx context.Context, l []*client.Lease) ([]client.ItemResult, error) {
-				if len(l) == 1 {
+				if l[0].Generation() > 1 {
 					return allDone(l, nil), nil
 				}
 				b.loseAnswersFor(5 * time.Second)
 				<-ctx.Done()
 				return nil, context.Cause(ctx)
-			}, "0 1 lost", "0 2 done", "1 1 lost", "1 2 done", "2 1 lost", "2 2 done"), nil)
+			}, "0 1 done", "0 1 given back", "1 1 done", "1 1 given back", "2 1 done", "2 1 given back"), nil)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

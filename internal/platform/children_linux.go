@@ -58,7 +58,7 @@ func (g *Group) onlyZombies() bool {
 // memberState tells whether a process is in the group, and whether it is a member that has not ended. Its stat fields begin with
 // the state (Z is a zombie), the parent and the group.
 func memberState(pid, group string) (member, runs bool) {
-	fields := statOf(pid)
+	_, fields := statOf(pid)
 	member = len(fields) > 2 && fields[2] == group
 	return member, member && fields[0][0] != 'Z'
 }

@@ -45,6 +45,15 @@ func StartGroup(cmd *exec.Cmd, attr *syscall.SysProcAttr) (*Group, error) {
 // Terminate asks the processes to end.
 func (g *Group) Terminate() { _ = syscall.Kill(-g.Cmd.Process.Pid, syscall.SIGTERM) }
 
+// Suspend keeps the processes from running until Resume. It lists none of them here, where Processes does that.
+func (g *Group) Suspend() (members []Process, _ error) {
+	_ = syscall.Kill(-g.Cmd.Process.Pid, SIGSTOP) // it succeeds if it reaches any of them, so its error says little
+	return nil, nil
+}
+
+// Resume undoes Suspend.
+func (g *Group) Resume() { _ = syscall.Kill(-g.Cmd.Process.Pid, SIGCONT) }
+
 // Empty tells that every process has ended.
 func (g *Group) Empty() bool { return syscall.Kill(-g.Cmd.Process.Pid, 0) != nil || g.onlyZombies() }
 

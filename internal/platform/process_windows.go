@@ -28,6 +28,8 @@ type Group struct {
 	Cmd    *exec.Cmd
 	job    windows.Handle
 	closed atomic.Bool
+
+	suspended []int // the ids of the processes that Resume has to wake
 }
 
 // StartGroup starts a command with OwnGroup or OwnSession.

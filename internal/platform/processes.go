@@ -6,6 +6,8 @@ import "bytes"
 type Process struct {
 	ID, Parent, Group, Session int
 	Began                      uint64 // in the system's own unit; it tells apart two processes that had one id
+	Name                       string // of its program, which the system may have shortened
+	Suspended                  bool
 }
 
 // Runs tells whether the process is still there.

@@ -23,10 +23,11 @@ func FindProcess(id int) (_ Process, found bool) {
 }
 
 func processOf(info *unix.KinfoProc) (_ Process, found bool) {
-	const zombie = 5
+	const suspended, zombie = 4, 5
 	id := int(info.Proc.P_pid)
 	session, err := unix.Getsid(id)
-	return Process{ID: id, Parent: int(info.Eproc.Ppid), Group: int(info.Eproc.Pgid), Session: session, Began: uint64(info.Proc.P_starttime.Nano())},
+	return Process{ID: id, Parent: int(info.Eproc.Ppid), Group: int(info.Eproc.Pgid), Session: session, Began: uint64(info.Proc.P_starttime.Nano()),
+			Name: unix.ByteSliceToString(info.Proc.P_comm[:]), Suspended: info.Proc.P_stat == suspended},
 		err == nil && id > 0 && info.Proc.P_stat != zombie
 }
 

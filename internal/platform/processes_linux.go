@@ -1,7 +1,6 @@
 package platform
 
 import (
-	"bytes"
 	"os"
 	"strconv"
 	"strings"
@@ -26,7 +25,7 @@ func Processes() (all []Process) {
 // FindProcess describes one process.
 func FindProcess(id int) (_ Process, found bool) {
 	const state, parent, group, session, threads, began = 0, 1, 2, 3, 17, 19
-	fields := statOf(strconv.Itoa(id))
+	name, fields := statOf(strconv.Itoa(id))
 	// The state Z describes only the first thread. The process has ended only if no other thread is left.
 	if len(fields) <= began || fields[state] == "Z" && fields[threads] == "1" {
 		return Process{}, false
@@ -35,13 +34,16 @@ func FindProcess(id int) (_ Process, found bool) {
 		n, _ := strconv.ParseUint(fields[field], 10, 64) // a process that is being removed has -1, and gets 0
 		return n
 	}
-	return Process{ID: id, Parent: int(number(parent)), Group: int(number(group)), Session: int(number(session)), Began: number(began)}, true
+	return Process{ID: id, Parent: int(number(parent)), Group: int(number(group)), Session: int(number(session)), Began: number(began),
+		Name: name, Suspended: fields[state] == "T"}, true
 }
 
-// statOf returns the fields after a process's name, which may contain anything. A process that is gone has none.
-func statOf(id string) []string {
+// statOf returns a process's name, which may contain anything, and the fields after it. A process that is gone has none.
+func statOf(id string) (name string, fields []string) {
 	stat, _ := os.ReadFile("/proc/" + id + "/stat")
-	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	idAndName, rest, _ := strings.CutLast(string(stat), ")")
+	_, name, _ = strings.Cut(idAndName, "(")
+	return name, strings.Fields(rest)
 }
 
 func environmentOf(id int) []byte {

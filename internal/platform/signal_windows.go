@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"cmp"
 	"os"
 	"syscall"
 
@@ -16,16 +17,18 @@ const (
 
 // Signal kills, pauses or resumes a child. Each SIGSTOP needs a SIGCONT of its own.
 func Signal(child *os.Process, s os.Signal) error {
-	call, found := map[os.Signal]string{SIGSTOP: "NtSuspendProcess", SIGCONT: "NtResumeProcess"}[s]
-	if !found {
+	if s != SIGSTOP && s != SIGCONT {
 		return child.Signal(s)
 	}
-	var status uintptr
-	err := child.WithHandle(func(handle uintptr) {
-		status, _, _ = windows.NewLazySystemDLL("ntdll.dll").NewProc(call).Call(handle)
-	})
-	if status != 0 {
+	var refused error
+	err := child.WithHandle(func(handle uintptr) { refused = suspendOrResume(handle, s) })
+	return cmp.Or(refused, err)
+}
+
+func suspendOrResume(process uintptr, s os.Signal) error {
+	call := map[os.Signal]string{SIGSTOP: "NtSuspendProcess", SIGCONT: "NtResumeProcess"}[s]
+	if status, _, _ := windows.NewLazySystemDLL("ntdll.dll").NewProc(call).Call(process); status != 0 {
 		return windows.NTStatus(status)
 	}
-	return err
+	return nil
 }

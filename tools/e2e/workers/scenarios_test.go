@@ -39,8 +39,6 @@ type scenario struct {
 	status   boardpb.ItemStatus
 	reason   string // a regular expression
 	drains   bool   // the worker exits, and leaves its second item alone
-
-	shellResumes bool // its default lease is shorter than the outage, so it makes the same calls in two attempts
 }
 
 func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
@@ -54,7 +52,7 @@ func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
 		{name: "lost answer to a step", at: "4", relayed: true, trouble: loseAnswers("answer-4"), calls: allCalls, attempts: 1, status: done},
 		{name: "lost answer to the result", at: "result", relayed: true, trouble: loseAnswers("result-of"), calls: allCalls, attempts: 1, status: done},
 		{name: "killed leader", at: "4", trouble: killLeader, calls: allCalls, attempts: 1, status: done},
-		{name: "outage in a step", at: "4", trouble: outage, calls: allCalls, attempts: 1, status: done, shellResumes: true},
+		{name: "outage in a step", at: "4", trouble: outage, calls: allCalls, attempts: 1, status: done},
 		{name: "outage that outlasts the lease", at: "result", options: "TTL=8", trouble: outage, calls: allCalls, attempts: 1, status: done},
 		{name: "step too large", at: "4", answer: large, calls: "1 2 3 4", attempts: 1, status: parked, reason: tooLarge},
 		{name: "result too large", at: "result", answer: large, calls: allCalls, attempts: 1, status: parked, reason: tooLarge},
@@ -92,9 +90,6 @@ func (s *stage) judge(w *worker) {
 	l, calls := item.GetLease(), s.callsOf(w.first)
 	endedRight := l.Status() == s.status && regexp.MustCompile(s.reason).MatchString(l.Reason)
 	paidRight := l.Generation == s.attempts && calls == s.calls
-	if s.shellResumes && w.name == "shell" {
-		paidRight = l.Generation == 2 && calls == s.calls
-	}
 	if !endedRight || !paidRight {
 		s.t.Errorf("%s: the item is %v (%s) after %d attempts and the calls %s\n%s", w.name, l.Status(), l.Reason, l.Generation, calls, w.output())
 	}

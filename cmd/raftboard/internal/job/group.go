@@ -90,8 +90,11 @@ func Fate(err error) string {
 type Process struct {
 	group   *platform.Group
 	tree    tree
+	guard   *Guard
 	census  *census
 	running *program.Running
+	// Hold may be set before Wait, which then suspends the command while the hold is in doubt.
+	Hold *Hold
 	// Forget tells the guard to leave the group alone from now on.
 	Forget func()
 }
@@ -99,7 +102,7 @@ type Process struct {
 // Start starts a command under the guard, which kills the command's processes if this process dies. The command gets no
 // controlling terminal, so a password prompt fails instead of suspending it for ever. The caller must call Wait.
 func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
-	p := &Process{census: &g.census, tree: tree{mark: strconv.FormatUint(rand.Uint64(), 36)}}
+	p := &Process{guard: g, census: &g.census, tree: tree{mark: strconv.FormatUint(rand.Uint64(), 36)}}
 	if cmd.Env == nil {
 		cmd.Env = os.Environ()
 	}
@@ -118,26 +121,48 @@ func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
 // Wait waits for the command. If ctx ends first, Wait stops all its processes with SIGTERM and then SIGKILL,
 // and returns a StoppedError with the cause of ctx however the command ended.
 func (p *Process) Wait(ctx context.Context) error {
-	ended, stopped := make(chan struct{}), make(chan struct{})
-	unhook := context.AfterFunc(ctx, func() {
-		defer close(stopped)
-		if wait, is := errors.AsType[*EndedByWait](context.Cause(ctx)); is {
-			p.stopAtWait(wait.dir)
-		} else {
-			p.stop(ended)
-		}
-	})
+	ended, stopped := make(chan struct{}), make(chan error, 1)
+	go func() { stopped <- p.supervise(ctx, ended) }()
 	err := AsExitError(p.running.Wait())
 	close(ended)
-	if stopHasBegun := !unhook(); stopHasBegun {
-		<-stopped
-		return &StoppedError{Cause: context.Cause(ctx), survivors: slices.DeleteFunc(p.tree.members, func(m platform.Process) bool { return !m.Runs() })}
+	if cause := <-stopped; cause != nil {
+		return &StoppedError{Cause: cause, survivors: slices.DeleteFunc(p.tree.members, func(m platform.Process) bool { return !m.Runs() })}
 	}
 	if exit, ok := errors.AsType[*ExitError](err); ok && exit.Status == 128+int(syscall.SIGTERM) {
 		// Somebody else has sent the SIGTERM. A service manager sends it to every process, so give the others time to end too.
 		await(time.Now().Add(killAfter), p.group.Empty)
 	}
 	return err
+}
+
+// supervise stops or suspends the command when it must not run. It returns the cause of a stop, or nil once the command's own process
+// has ended by itself, which closes ended.
+func (p *Process) supervise(ctx context.Context, ended <-chan struct{}) error {
+	if p.Hold != nil && p.Hold.Keep != nil {
+		defer p.Hold.Keep()()
+	}
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-ended:
+			if ctx.Err() == nil {
+				return nil
+			}
+		case <-p.Hold.nextCheck():
+			if !p.Hold.inDoubt() {
+				continue
+			}
+			if cause := p.suspendWhileInDoubt(ctx, ended); cause != nil {
+				return cause
+			}
+		}
+	}
+	if wait, is := errors.AsType[*EndedByWait](context.Cause(ctx)); is {
+		p.stopAtWait(wait.dir)
+	} else {
+		p.stop(ended)
+	}
+	return context.Cause(ctx)
 }
 
 // stop ends all processes of the command. ended is closed when the command's own process has ended.

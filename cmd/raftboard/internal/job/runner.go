@@ -36,6 +36,7 @@ type Runner struct {
 	Argv  []string
 	Dir   string // "": the worker's own
 	Guard *Guard
+	Hold  *Hold // nil if the command may run without one
 	// Steps is the directory through which "step --wait-for" or "--sleep" asks to end the command. If it is "", they cannot.
 	Steps StepDir
 
@@ -153,6 +154,7 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 		return notStarted(err)
 	}
 	defer process.Forget()
+	process.Hold = r.Hold
 	group := process.group
 	defer group.Kill()
 	_, _ = outPipe.W.Close(), errPipe.W.Close()

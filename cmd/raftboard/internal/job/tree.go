@@ -12,6 +12,7 @@ import (
 
 // markVariable is an environment variable with a random value for each command, which is that command's mark. All
 // processes that the command starts inherit it. It is all that links a daemon to the command that started it.
+// A process with an empty mark belongs to no command.
 const markVariable = "RAFTBOARD_JOB"
 
 // tree finds the processes of one command: those with its mark, and those without any mark whose parent or session is
@@ -69,19 +70,22 @@ func (t *tree) ended(c *census) bool {
 func (t *tree) terminateOutsiders() {
 	for _, p := range t.members {
 		if p.Group != t.leader {
-			send(p, syscall.SIGTERM)
+			_ = send(p, syscall.SIGTERM) // the next census shows whom it did not reach
 		}
 	}
 }
 
-func send(to platform.Process, s syscall.Signal) {
-	if handle, err := os.FindProcess(to.ID); err == nil {
-		// The id may have been given to another process since the processes were listed.
-		if to.Runs() {
-			_ = handle.Signal(s) // the next census shows whom it did not reach
-		}
-		_ = handle.Release()
+func send(to platform.Process, s syscall.Signal) error {
+	handle, err := os.FindProcess(to.ID)
+	if err != nil {
+		return err
 	}
+	defer func() { _ = handle.Release() }()
+	// The id may have been given to another process since the processes were listed.
+	if !to.Runs() {
+		return os.ErrProcessDone
+	}
+	return handle.Signal(s)
 }
 
 // dyingTime is how long a process may outlast SIGKILL before it counts as a survivor.
@@ -95,7 +99,7 @@ func killTrees(c *census, trees ...*tree) {
 		for _, t := range trees {
 			t.find(all)
 			for _, p := range t.members {
-				send(p, syscall.SIGKILL)
+				_ = send(p, syscall.SIGKILL) // the next census shows whom it did not reach
 				none = false
 			}
 		}

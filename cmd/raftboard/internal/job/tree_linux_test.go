@@ -35,7 +35,7 @@ func sleeperOf(t *testing.T, line string) platform.Process {
 	if !found {
 		t.Errorf("%q is no process", line)
 	}
-	t.Cleanup(func() { send(p, syscall.SIGKILL) })
+	t.Cleanup(func() { _ = send(p, syscall.SIGKILL) })
 	return p
 }
 

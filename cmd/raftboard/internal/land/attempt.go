@@ -29,7 +29,7 @@ type Task struct {
 	Input []byte
 	Env   []string
 	Log   job.Log
-	Run   func(context.Context, Place) (client.Done, error)
+	Run   func(context.Context, Place) (client.Done, error) // applies the time limit itself
 	// Files uploads the files that the command has left for its result. If the command has sent the board a result itself
 	// (an offer), Files returns the files of that offer. If the upload fails, the files stay on this machine, together with
 	// memo, which describes the work. Kept gives both to a later attempt.
@@ -227,11 +227,9 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 	const namedInEnv = 200
 	place.Env = append(place.Env, "RAFTBOARD_CONFLICTS="+strings.Join(conflicts[:min(len(conflicts), namedInEnv)], "\n"))
 	place.Rules = rules
-	limited, cancel := a.limited(ctx)
 	stopTurnTimer := a.limitTurn(ctx)
-	done, runErr := a.Run(limited, place)
+	done, runErr := a.Run(ctx, place)
 	stopTurnTimer()
-	cancel()
 	// An UnfinishedError means that the command exited with 0. It may have offered its result itself, which is looked up below.
 	if _, exitedWell := errors.AsType[*job.UnfinishedError](runErr); runErr != nil && !exitedWell {
 		a.commandFailed = true
@@ -404,7 +402,7 @@ func (a *attempt) place() Place {
 	return Place{Dir: dir, Tree: a.tree.Dir, Env: slices.Concat(a.Env, []string{"PWD=" + dir, "RAFTBOARD_CHECKOUT=" + a.clone.dir, "RAFTBOARD_WORK_TREE=" + a.tree.Dir})}
 }
 
-// limited applies the worker's time limit to a command, a check or a hook.
+// limited applies the worker's time limit to a setup, a check or a hook.
 func (b *Branch) limited(ctx context.Context) (context.Context, context.CancelFunc) {
 	if b.TimeLimit == 0 {
 		return context.WithCancel(ctx)

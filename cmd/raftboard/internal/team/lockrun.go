@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"raftboard/client"
@@ -100,6 +101,8 @@ func (a *app) runHolding(ctx context.Context, h *holding, turn *lockTurn, guard 
 	if err != nil {
 		return fmt.Errorf("starting %s: %w", argv[0], err)
 	}
+	process.Hold = &job.Hold{Name: "the lock on " + somePaths(h.paths, len(h.paths)), Deadline: func() time.Time { return *h.deadline.Load() },
+		GiveUp: h.notRenewed, Warn: func(text string) { a.console.Warn("%s", text) }}
 	err = cli.AwaitChild(ctx, held, process)
 	if exit, is := errors.AsType[*job.ExitError](err); is {
 		return &exitcode.Silent{Status: exit.Status}
@@ -143,6 +146,9 @@ const (
 	fastestCheck = 50 * time.Millisecond
 )
 
+// patienceInDoubt bounds one try to confirm locks whose deadline has passed.
+const patienceInDoubt = 5 * time.Second
+
 // holding is the locks that a command runs under. They belong to a loop, which is a session on the board. That
 // loop may be another process's, and only that process would hear of a loss. So a holding does not rely on the
 // client library, and polls the locks itself.
@@ -152,9 +158,10 @@ type holding struct {
 	generations map[string]uint64 // by path
 	newest      uint64            // the highest of those generations
 
-	deadline time.Time     // when the first lock expires, by the board's last answer
-	renewAt  time.Time     // when to renew the locks; zero if all belong to an item, because its worker renews those
-	pause    time.Duration // between two confirmations
+	deadline atomic.Pointer[time.Time] // when the first lock expires, by the board's last answer
+
+	renewAt time.Time     // when to renew the locks; zero if all belong to an item, because its worker renews those
+	pause   time.Duration // between two confirmations
 }
 
 func (h *holding) add(locks []*boardpb.PathLock) {
@@ -185,7 +192,7 @@ func (h *holding) confirm(ctx context.Context) error {
 		return err
 	}
 	// Start from the loosest values. Each lock can tighten them.
-	h.deadline = asked.Add(longestTTL)
+	deadline := asked.Add(longestTTL)
 	h.renewAt = time.Time{}
 	h.pause = slowestCheck
 	for _, path := range h.paths {
@@ -195,8 +202,8 @@ func (h *holding) confirm(ctx context.Context) error {
 		}
 		ttl := time.Duration(locks[i].GetDurationMs()) * time.Millisecond
 		ends := asked.Add(time.Duration(locks[i].GetExpiresInMs()) * time.Millisecond)
-		if ends.Before(h.deadline) {
-			h.deadline = ends
+		if ends.Before(deadline) {
+			deadline = ends
 		}
 		due := ends.Add(-2 * ttl / 3) // a renewal is due once a third of the ttl has passed
 		belongsToItem := locks[i].GetItem() != ""
@@ -205,21 +212,31 @@ func (h *holding) confirm(ctx context.Context) error {
 		}
 		h.pause = max(min(h.pause, ends.Sub(asked)/6), fastestCheck)
 	}
+	h.deadline.Store(&deadline)
 	return nil
 }
 
-// keep confirms the locks until ctx ends or one is lost. A lock that cannot be confirmed in time counts as lost.
+// keep confirms the locks until ctx ends or one is lost. It outlasts an outage, in which the command is suspended at the deadline.
 func (h *holding) keep(ctx context.Context) error {
-	for concurrent.Sleep(ctx, min(h.pause, time.Until(h.deadline))) == nil {
-		inTime, cancel := context.WithDeadline(ctx, h.deadline)
+	for concurrent.Sleep(ctx, h.pause) == nil {
+		patience := time.Until(*h.deadline.Load())
+		if patience <= 0 {
+			patience = patienceInDoubt
+		}
+		inTime, cancel := context.WithTimeout(ctx, patience)
 		err := h.confirm(inTime)
+		isRefused := err != nil && inTime.Err() == nil && !errors.Is(err, client.ErrUnavailable)
 		cancel()
 		if errors.Is(err, errLost) {
 			return err
 		}
-		if err != nil && !time.Now().Before(h.deadline) {
-			return fmt.Errorf("the lock on %s %w, because it could not be renewed in time", somePaths(h.paths, len(h.paths)), errLost)
+		if isRefused && !time.Now().Before(*h.deadline.Load()) {
+			return h.notRenewed()
 		}
 	}
 	return ctx.Err()
+}
+
+func (h *holding) notRenewed() error {
+	return fmt.Errorf("the lock on %s %w, because it could not be renewed in time", somePaths(h.paths, len(h.paths)), errLost)
 }

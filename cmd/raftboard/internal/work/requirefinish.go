@@ -47,11 +47,7 @@ func commandContext(leaseCtx, abortCtx context.Context, held *client.Lease, time
 	began := time.Now()
 	ctx, stop := context.WithCancelCause(context.WithoutCancel(leaseCtx))
 	unhook := context.AfterFunc(leaseCtx, func() {
-		// The command can only have ended the lease itself if the loss has no known cause. Only then is it worth
-		// a read of the item: any other loss must stop the command at once.
-		e, cause := held.Ended(), context.Cause(leaseCtx)
-		unexplained := errors.Is(cause, client.ErrLost) && e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil
-		if !unexplained || !endedItself(ctx, held) {
+		if cause := context.Cause(leaseCtx); !errors.Is(cause, client.ErrLost) || !mayRunOn(ctx, held) {
 			stop(cause)
 			return
 		}
@@ -70,6 +66,14 @@ func commandContext(leaseCtx, abortCtx context.Context, held *client.Lease, time
 	// Also stop a command that runs on after "raftboard step --wait-for" or "--sleep" has ended its attempt.
 	watcher := time.AfterFunc(firstLookAtBoard, func() { stopAfterWait(ctx, held, stop) })
 	return ctx, func() { unhook(); watcher.Stop(); stop(nil) }
+}
+
+// mayRunOn tells whether a lease was lost because its command has ended it itself. That can only be so if the loss has no known
+// cause. Only then is it worth a read of the item: any other loss must stop the command at once.
+func mayRunOn(ctx context.Context, held *client.Lease) bool {
+	e, isLost := held.Ended(), errors.Is(context.Cause(held.Context()), client.ErrLost)
+	unexplained := e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil
+	return isLost && unexplained && endedItself(ctx, held)
 }
 
 // withLease returns a context that ends with ctx or with the lease.

@@ -50,6 +50,7 @@ there is nothing to claim. So --claim works as a lock only once: to take turns a
 If run is interrupted or killed, it stops CMD and releases the item. If the item is cancelled, the
 time limit is over, the lease is lost or the token is revoked, run sends SIGTERM to CMD and all that
 it has started, SIGKILL 10s later, and exits with 4. It also exits with 4 if CMD has to wait at a step.
+While no node renews the lease, CMD is suspended for up to 5m. Then it either goes on or is killed.
 
 Unlike work, run neither puts the item on stdin nor stores stdout. CMD gets its item with -I {} or
 "raftboard get $RAFTBOARD_KEY", and writes its result to the FILE of --result. What it sets or
@@ -193,6 +194,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		return notStarted(err)
 	}
 
+	process.Hold = holdOf(func(text string) { a.console.Warn("%s", text) }, lease)
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
 	// Wait for the command. Then let its running steps finish, and store those that an outage has kept from the board.
 	ending := job.StepDirOf(files.in).Await(running, process, func(running context.Context) error { return cli.AwaitChild(ctx, running, process) })
@@ -388,7 +390,10 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	if overruled != nil && !postponedByRun {
 		return overruled
 	}
-	if !endedByRun && err == nil {
+	// After an outage has stopped the command, run may have given the item back. Its exit status must still say that the work is not done.
+	if stoppedByOutage := errors.Is(failure, client.ErrLost) && lease.Ended().OwnClock; stoppedByOutage {
+		err = a.leaseLost(lease, fate)
+	} else if !endedByRun && err == nil {
 		err = a.leaseWasOver(ctx, lease, outcome, fate)
 	}
 	err = errors.Join(unread, cli.Refused(err))

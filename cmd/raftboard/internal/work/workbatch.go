@@ -95,8 +95,11 @@ func (w *workRun) workOnBatch(leases []*client.Lease) []client.ItemResult {
 
 // runBatch runs the command and fills in the results. It does not upload their files.
 func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []client.ItemResult) {
-	running, stop := w.batchContext(leases)
+	needed, stop := w.batchContext(leases)
 	defer stop()
+	hold := holdOf(w.display.say, leases...)
+	running, stopLimit := w.withTimeLimit(needed, hold)
+	defer stopLimit()
 	w.fetchBatch(running, dirs, results)
 	var lines bytes.Buffer
 	var given []*client.ItemResult // the items that the command gets
@@ -120,7 +123,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	env := append(w.batchEnv(running, leases), dirs.Env()...)
 	env = append(env, hiddenEnv(w.runner.Hidden))
 	stopCounts := job.ForwardCounts(dirs.In(), leases...)
-	answers, failure := w.runnerFor(dirs.In()).RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.outputOf(given[0].Lease, prefix)))
+	answers, failure := w.runnerFor(dirs.In(), hold).RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.outputOf(given[0].Lease, prefix)))
 	stopCounts()
 	for _, answer := range answers {
 		if answer.Err == nil {
@@ -181,25 +184,18 @@ func count(lease *client.Lease, counts json.RawMessage) (err error) {
 	return err
 }
 
-// batchContext ends when the command of a batch must be stopped: on an abort, at the time limit, or once none of its
-// items needs it any more.
+// batchContext ends when the command of a batch must be stopped: on an abort, or once none of its items needs it any more.
 func (w *workRun) batchContext(leases []*client.Lease) (context.Context, context.CancelFunc) {
 	ctx, stop := context.WithCancelCause(context.Background())
-	var overdue <-chan time.Time
-	if w.timeLimit > 0 {
-		overdue = time.After(w.timeLimit)
-	}
 	go func() {
 		// Wait for one item after the other to stop needing the command. After the last one, stop the command.
 		var cause error
 		for _, lease := range leases {
-			const noTimeLimit = 0 // overdue enforces the limit for the whole batch
+			const noTimeLimit = 0 // runBatch enforces the limit for the whole batch
 			needed, release := commandContext(lease.Context(), w.aborted, lease, noTimeLimit)
 			select {
 			case <-needed.Done():
 				cause = context.Cause(needed)
-			case <-overdue:
-				stop(fmt.Errorf("%w of %v", client.ErrTimeLimit, w.timeLimit))
 			case <-w.aborted.Done():
 				stop(client.ErrAborted)
 			case <-ctx.Done():

@@ -42,7 +42,8 @@ exits with 0, its stdout is the result. Otherwise the item is retried, and after
 is parked: set aside until "raftboard retry". If CMD runs
 "raftboard release --retry-after 30s", the item comes back later without using an attempt. With
 --pause-worker instead, this worker rests and the others take over.
-CMD and its children are stopped if the item is cancelled, or if --time-limit is over.
+CMD and its children are stopped if the item is cancelled, or if --time-limit is over. While no node
+renews its lease, CMD is suspended for up to 5m. It goes on if the item is still this worker's.
 
 An object, an array or a plain value such as 42 is stored as JSON, and other output as text, without
 its final newline. Output such as 3.10 or "To be" could be either, so it needs --text or --json. Output
@@ -427,6 +428,12 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	lease := files.lease
 	ctx, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
 	defer stop()
+	hold := holdOf(w.display.say, lease)
+	if w.branch != nil { // the board does not apply the time limit then
+		var stopLimit context.CancelFunc
+		ctx, stopLimit = w.withTimeLimit(ctx, hold)
+		defer stopLimit()
+	}
 	if w.runner.Prompt {
 		input = append(promptFor(ctx, lease, input, w.runner.Instruction), w.retryRules()+place.Rules+files.prompt()...)
 	} else if w.line.command.Placeholder != "" {
@@ -440,7 +447,7 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	}
 	stopForwarding := job.ForwardCounts(files.in, lease)
 	defer stopForwarding()
-	runner := w.runnerFor(files.in)
+	runner := w.runnerFor(files.in, hold)
 	runner.Argv, runner.Dir = argv, place.Dir
 	printed, err := runner.Run(ctx, input, place.Env, log)
 	storePendingSteps(w.aborted, files.in, lease, w.display.sayLost)
@@ -448,10 +455,15 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	return done, files.afterPermanent(ctx, afterRefusedChild(files.in, w.explain(lease, err)))
 }
 
-// runnerFor returns a runner for one command. The argument is that command's $RAFTBOARD_IN.
-func (w *workRun) runnerFor(in string) *job.Runner {
+// withTimeLimit applies --time-limit to a command for which its lease does not.
+func (w *workRun) withTimeLimit(ctx context.Context, hold *job.Hold) (context.Context, context.CancelFunc) {
+	return hold.WithTimeLimit(ctx, w.timeLimit, fmt.Errorf("%w of %v", client.ErrTimeLimit, w.timeLimit))
+}
+
+// runnerFor returns a runner for one command. in is that command's $RAFTBOARD_IN.
+func (w *workRun) runnerFor(in string, hold *job.Hold) *job.Runner {
 	runner := *w.runner
-	runner.Steps = job.StepDirOf(in)
+	runner.Steps, runner.Hold = job.StepDirOf(in), hold
 	runner.Ended = func(ctx context.Context, ending error) { runner.Steps.Finish(ctx, ending, w.display.sayLost) }
 	return &runner
 }
