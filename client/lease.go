@@ -198,7 +198,7 @@ func (l *Lease) complete(ctx context.Context, done Done) (*boardpb.Result, error
 // RetryAfter is how long the item is best left alone when this attempt fails: 1 s after the first one, twice
 // as long after each further one, at most 5 min.
 func (l *Lease) RetryAfter() time.Duration {
-	return RetryAfterAttempts(l.Attempts())
+	return RetryAfterAttempts(l.Attempt())
 }
 
 // Fail gives the item back with a reason, claimable again after retryAfter. The board keeps the first 512 bytes of the reason.

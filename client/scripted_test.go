@@ -224,6 +224,10 @@ func (c *call) readAnswer(resp *wirepb.ReadResponse) *wirepb.SessionResponse {
 // routine answers what every script needs and few are about: loops open, keepalives and
 // heartbeats are accepted, anything else is ok at a rising version.
 func (c *call) routine() *wirepb.SessionResponse {
+	if q := c.read.GetAdvice(); q != nil {
+		advice := &wirepb.AdviceAnswer{Start: &wirepb.StartAdvice{Pattern: q.Pattern}, AskAgainMs: 30_000}
+		return c.readAnswer(&wirepb.ReadResponse{Rev: 1, Answer: &wirepb.ReadResponse_Advice{Advice: advice}})
+	}
 	if c.cmd == nil {
 		return c.readAnswer(&wirepb.ReadResponse{Rev: 1})
 	}

@@ -248,8 +248,12 @@ func TestUntilEmptyNamesTheStepForEachCause(t *testing.T) {
 		b.cancel("jobs/dropped")
 		b.cancel("jobs/unwanted")
 		err := b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}, alwaysFails, "jobs/broken 1 parked")
-		const want = "the remaining items of jobs/* cannot succeed: 1 parked, 2 stuck; fix and retry jobs/broken; " +
-			"retry the cancelled jobs/dropped, or cancel the dependents too; no item matches an after pattern of jobs/report, so post one or finish that queue"
+		const want = "the remaining items of jobs/* cannot succeed: 1 parked, 2 stuck; " +
+			"fix the cause, run `raftboard retry -b jobs jobs/broken` (the poster or an operator may), and start work again; " +
+			"`raftboard claims -b jobs 'jobs/*' --parked` lists the parked items; " +
+			"to bring a cancelled item back: `raftboard retry -b jobs jobs/dropped --status cancelled`; " +
+			"to give up those that need it: `raftboard cancel -b jobs jobs/dropped --dependents`; " +
+			"`raftboard why -b jobs jobs/report` shows what it waits for in vain"
 		if err == nil || err.Error() != want {
 			t.Errorf("Work returned %v", err)
 		}

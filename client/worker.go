@@ -11,12 +11,13 @@ import (
 
 	"raftboard/client/worker/attachfile"
 	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
 )
 
 // WorkOptions of Board.Work. Work never runs two of the callbacks at the same time.
 type WorkOptions struct {
 	Pattern    string        // of the items, for instance "claims/*"
-	Duration   time.Duration // of each lease; 0: the namespace's default
+	Duration   time.Duration // of each lease, which Work renews; 0: 30 s, unless a namespace of the pattern sets lease_ms
 	RetryAfter time.Duration // of a failed item; 0: 1 s after the first failure, then twice as long each time, up to 5 min
 	Loop       LoopOptions
 	OnError    func(error) // hears what the worker survives: no leader, a refused completion
@@ -28,8 +29,8 @@ type WorkOptions struct {
 	// names. If parked or stuck items remain, Work returns a *StuckError. So it does for items whose files
 	// no running worker can hold on its disk. Cancelled items are no error.
 	UntilEmpty bool
-	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, the namespace's max_attempts
-	// applies, or else the third failure parks the item. The board also parks the item
+	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, the limit is 3, or the
+	// higher max_attempts of a namespace of the pattern. The board also parks the item
 	// if that attempt ends in another way, such as by the death of this process, but not if the function releases the item.
 	MaxAttempts uint32
 	// TimeLimit fails an attempt that takes longer, and ends its function's context with ErrTimeLimit. The board
@@ -48,6 +49,11 @@ type WorkOptions struct {
 	OnItem func(Attempt)
 	// OnProgress is called about twice a second, and once more before Work returns.
 	OnProgress func(WorkProgress)
+	// OnNotice hears what the board has to tell the worker's user: why it is idle, that its jobs keep failing, or that its
+	// pattern leaves out items. Without it, slog gets these texts. They are no errors, so OnError does not hear them.
+	OnNotice func(*wirepb.Notice)
+	// Language is for a program that offers Work under other names, such as the command line. Notices then use those names.
+	Language wirepb.AdviceQuery_Language
 	// DrainTimeout is how long the running functions may go on after the context of Work has ended; 0 is no limit.
 	// Then Work warns and stops them as Abort does. If a function has not returned 3 s later, its item goes back
 	// all the same, but Work still waits for it.
@@ -56,7 +62,7 @@ type WorkOptions struct {
 	// then does not wait for a spent budget; see [Lease.FinishOnly].
 	FinishesKept bool
 	// RetryFor tries a failed item again after pauses that double from 1 s to 5 minutes. The item is parked once it has used
-	// MaxAttempts (3 if that is 0) and its pauses add up to this time, so a shorter outage parks nothing. Return a Permanent
+	// MaxAttempts and its pauses add up to this time, so a shorter outage parks nothing. Return a Permanent
 	// error for an item that is bad. Panics, lost leases and refused results get no extra tries, and a namespace's max_attempts
 	// stays a hard limit. It is at most a day, and excludes RetryAfter and a MaxAttempts of 1.
 	RetryFor time.Duration
@@ -137,7 +143,8 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	}
 	w.b, w.opts, w.began, w.waiting = b, opts, time.Now(), newTurn()
 	w.started, w.ranDry, w.burst = make(chan struct{}), make(chan struct{}, 1), make(chan struct{})
-	w.retryAfter, w.process = (*Lease).RetryAfter, workerProcess(opts)
+	w.idleSince, w.quietUntil = w.began, map[string]time.Time{}
+	w.retryAfter = (*Lease).RetryAfter
 	if opts.RetryAfter > 0 || opts.RetryFor > 0 { // with RetryFor it is 0, and the board chooses
 		w.retryAfter = func(*Lease) time.Duration { return opts.RetryAfter }
 	}
@@ -158,6 +165,9 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 		}
 	}()
 
+	w.start()
+	w.process = workerProcess(w.opts)
+
 	var slots, monitor sync.WaitGroup
 	monitoring, stopMonitor := context.WithCancel(working)
 	defer stopMonitor()
@@ -165,9 +175,7 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	if opts.DrainTimeout > 0 {
 		monitor.Go(func() { w.limitDrain(monitoring, ctx, abort) })
 	}
-	if opts.UntilEmpty || opts.OnProgress != nil {
-		monitor.Go(func() { w.monitor(monitoring) })
-	}
+	monitor.Go(func() { w.monitor(monitoring) })
 	for i := 1; i < opts.Concurrency; i++ {
 		loop := opts.Loop
 		if loop.Nonce != "" { // the same nonce would give every slot the same loop
@@ -195,11 +203,8 @@ type worker struct {
 	cache attachfile.Cache
 
 	process   *boardpb.Process // without a slot
-	backsOff  atomic.Bool      // OnError has heard so since the last completion
+	hadJob    atomic.Bool      // the board has granted it an item
 	unfitDisk sync.Once        // warns
-
-	pausedSlots     pausedSlots
-	knowsNamespaces bool // slot 0 has compared their limits with RetryFor
 
 	retryAfter func(*Lease) time.Duration   // of a failed item
 	onAnswer   func(*boardpb.Result, error) // if set, it hears each answer to a command that is to end a lease
@@ -220,11 +225,15 @@ type worker struct {
 	started   chan struct{} // closed once the board has accepted a claim, and with it the pattern
 	startOnce sync.Once
 	first     turn          // of the one slot that claims until then
-	ranDry    chan struct{} // tells the monitor that a slot found nothing to claim
+	ranDry    chan struct{} // tells the monitor to ask the board at once, because a slot found nothing to claim
 
 	mu       sync.Mutex // also held during callbacks
 	progress WorkProgress
 	err      error
+
+	begun      uint64               // attempts; guarded by mu, as are the next two
+	idleSince  time.Time            // when the last attempt ended
+	quietUntil map[string]time.Time // by the subject of a notice
 
 	needStore map[string]error // by key, the refusals of the items that wait for a store; guarded by mu
 }
@@ -337,7 +346,7 @@ func (w *worker) series(loop *Loop, current *atomic.Pointer[Lease]) (worked bool
 		current.Store(lease)
 		ended, lease = w.attempt(holding, lease)
 		current.Store(nil)
-		w.attemptEnded(loop.slot, ended)
+		w.attemptEnded(ended)
 	}
 	return true, nil
 }

@@ -1,10 +1,12 @@
 package client_test
 
 import (
+	"context"
 	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
@@ -89,4 +91,43 @@ func TestAWorkerHearsOfItemsBelowItsPattern(t *testing.T) {
 		waits.HadJob = true
 		b.wantAdvice(waits, "GO_ON")
 	})
+}
+
+func TestTheItemOfAKilledWorkerComesBackInThirtySeconds(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ ofWorker, ofNamespace, want time.Duration }{
+		"by default":             {want: 30 * time.Second},
+		"the worker's choice":    {ofWorker: 2 * time.Minute, ofNamespace: time.Minute, want: 2 * time.Minute},
+		"the namespace's choice": {ofNamespace: time.Minute, want: time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			settings := jobSettings(0, 0)
+			settings.Namespaces[0].LeaseMs = c.ofNamespace.Milliseconds()
+			b := newJobBoard(t, 1, settings, "jobs/a")
+			killed := dial(t, b.cluster, "w2", b.cluster.Addrs()...)
+			go func() {
+				opts := client.WorkOptions{Pattern: "jobs/*", Duration: c.ofWorker}
+				_ = killed.Board("jobs").Work(t.Context(), opts, func(ctx context.Context, _ *client.Lease) (client.Done, error) {
+					<-ctx.Done()
+					return client.Done{}, ctx.Err()
+				})
+			}()
+			time.Sleep(10 * time.Minute) // a living worker keeps its item for much longer than a lease
+			b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_HELD, 1, 1)
+			_ = killed.Close()
+
+			var heard []string
+			began := time.Now()
+			opts := client.WorkOptions{UntilEmpty: true, OnNotice: func(n *wirepb.Notice) { heard = append(heard, n.Text) }}
+			b.wantError(b.work(opts, succeeds, "jobs/a 2 done"), nil)
+			if took := time.Since(began); took < c.want/2 || took > c.want+2*time.Second {
+				t.Errorf("%s: the item came back after %v", name, took)
+			}
+			// The first notice comes after 10 s, and then one a minute.
+			notices := int(1 + (time.Since(began)-10*time.Second)/time.Minute)
+			if len(heard) != notices || !strings.Contains(heard[0], "jobs/a, which w2 holds") {
+				t.Errorf("%s: the successor said %q", name, heard)
+			}
+		})
+	}
 }

@@ -67,7 +67,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 	// Give back the items that must not begin, because the worker is stopping or their grant is out of date.
 	leases, unfit := split(leases, w.mayBegin)
 	w.attemptsBegan(len(unfit))
-	w.attemptsEnded(unfit, w.endAll(unfit, func(i int) Attempt { return w.giveBack(unfit[i], nil) }))
+	w.attemptsEnded(w.endAll(unfit, func(i int) Attempt { return w.giveBack(unfit[i], nil) }))
 	if len(leases) == 0 {
 		return
 	}
@@ -91,7 +91,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 	results = w.resultsFor(leases, results, err)
 	shareRefusedCount(leases)
 	w.logBatchCauses(leases, results)
-	w.attemptsEnded(leases, w.endAll(leases, func(i int) Attempt {
+	w.attemptsEnded(w.endAll(leases, func(i int) Attempt {
 		ended, _ := w.finish(w.working, leases[i], results[i].Done, results[i].Err)
 		return ended
 	}))
@@ -168,8 +168,8 @@ func (w *worker) endAll(leases []*Lease, end func(i int) Attempt) []Attempt {
 	})
 }
 
-func (w *worker) attemptsEnded(leases []*Lease, attempts []Attempt) {
-	for i, ended := range attempts {
-		w.attemptEnded(leases[i].Slot(), ended)
+func (w *worker) attemptsEnded(attempts []Attempt) {
+	for _, ended := range attempts {
+		w.attemptEnded(ended)
 	}
 }

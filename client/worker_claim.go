@@ -6,6 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
+	wirepb "raftboard/transport/pb"
 )
 
 // A worker has one slot for each job that may run at once, and each slot claims for itself. Of the idle slots, only one waits on the
@@ -23,11 +24,6 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 		case <-w.started:
 		case <-w.claiming.Done():
 			return nil, w.claiming.Err()
-		}
-	}
-	if !concurrent.Closed(w.started) {
-		if err := w.b.refuseOldNodes(w.claiming); err != nil {
-			return nil, err
 		}
 	}
 	// A slot that waits on the board is granted one item, and then claims more to fill its batch. A claim in between would split
@@ -117,22 +113,19 @@ const shortestPause, longestPause = 10 * time.Millisecond, 2 * time.Second
 // claim asks for an item or a batch. The pause is empty unless the board passes the worker over.
 func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Duration) (_ []*Lease, pause claimPause, _ error) {
 	leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, w.claimOp(), w.wanted())
+	if len(leases) > 0 {
+		w.hadJob.Store(true)
+	}
 	if res, err = SplitOutcome(res, err); !res.PassedOver() {
 		return leases, pause, err
 	}
-	slotPaused := res.Field == boardpb.FieldSlotPaused
-	if slotPaused {
-		if warning := w.pausedSlots.notePause(loop.slot, res.Message); warning != "" {
-			res.Message = warning
-			w.report(explained{warning, &Error{Result: res}})
-		}
+	notice := w.question(wirepb.AdviceQuery_ASK_UNSPECIFIED).PassedOver(new(uint32(loop.slot)), res)
+	if notice != nil && w.tell(notice) {
+		concurrent.Notify(w.ranDry) // the board may have more to say, such as which items it holds back
 	}
-	slowedDown := res.Field == boardpb.FieldBackingOff || res.Field == boardpb.FieldRidingOut
-	if slowedDown && !w.backsOff.Swap(true) {
-		w.report(explained{res.Message, &Error{Result: res}})
-	}
+	ofSlot := res.Field == boardpb.FieldSlotPaused || res.Field == boardpb.FieldLeftToOtherSlots
 	length := min(max(time.Duration(res.RetryAfterMs)*time.Millisecond, shortestPause), longestPause)
-	return nil, claimPause{until: time.Now().Add(length), ofSlot: slotPaused || res.Field == boardpb.FieldLeftToOtherSlots}, nil
+	return nil, claimPause{until: time.Now().Add(length), ofSlot: ofSlot}, nil
 }
 
 // burstFanOut is how many idle slots a slot wakes when it finds an item without waiting. A burst of items thus fills all slots in a

@@ -193,7 +193,7 @@ func (w *worker) abandon(panicked any, leases ...*Lease) {
 		}
 		return w.fail(leases[i], workerlimit.AsCrash(cause))
 	}
-	w.attemptsEnded(leases, w.endAll(leases, end))
+	w.attemptsEnded(w.endAll(leases, end))
 	w.flushLogs()
 	if panicked != nil {
 		panic(panicked)

@@ -26,16 +26,11 @@ func (w *worker) noteNeedOfStore(a Attempt) {
 	w.needStore[a.Key] = refusal.error
 }
 
-// restNeedsStore returns the error that stops the worker, once all remaining items need the store or are blocked. Until then it returns nil.
-func (w *worker) restNeedsStore(p WorkProgress) error {
+// lackOfStore returns the error that stops a worker which can take only items that need the store, or nil if it knows of none.
+func (w *worker) lackOfStore() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	counts := p.Queue.GetCounts()
-	// The worker still has work if more items are unblocked than it must leave alone. It leaves alone the items that need
-	// the store, those that are assigned to other names, and the stranded ones, whose files no running worker's disk can hold.
-	unblocked := counts.GetReady() + counts.GetDelayed() + counts.GetHeld()
-	hasOtherWork := unblocked > uint64(len(w.needStore))+p.Queue.GetForOthers()+p.Queue.GetStranded().GetItems()
-	if len(w.needStore) == 0 || hasOtherWork {
+	if len(w.needStore) == 0 {
 		return nil
 	}
 	first := slices.Min(slices.Collect(maps.Keys(w.needStore)))

@@ -55,9 +55,9 @@ func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
 	described := opts
 	described.Process = proto.CloneOf(w.process)
 	described.Process.Slot = new(uint32(slot))
-	if w.opts.RetryFor > 0 {
-		loop, err = w.openRetryingLoop(described)
-	} else if loop, err = w.b.OpenLoop(w.claiming, described); errors.Is(err, ErrBadRequest) {
+	loop, err = w.b.OpenLoop(w.claiming, described)
+	// With RetryFor the description is needed, because the board would otherwise park items in the first outage.
+	if errors.Is(err, ErrBadRequest) && w.opts.RetryFor == 0 {
 		// The board may have refused the pattern in the worker's description. Open the loop without the description,
 		// because the refusal of the first claim explains a bad pattern better.
 		loop, err = w.b.OpenLoop(w.claiming, opts)

@@ -154,7 +154,7 @@ func TestWorkUntilEmptyNamesWhatCannotSucceed(t *testing.T) {
 		b.enqueue(&boardpb.Item{Key: "jobs/c", Needs: []string{"jobs/b"}})
 		err := b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 2}, alwaysFails, "jobs/a 1 failed", "jobs/a 2 parked")
 		var stuck *client.StuckError
-		if !errors.As(err, &stuck) || stuck.Parked != 1 || stuck.Stuck != 2 || !strings.Contains(err.Error(), "retry jobs/a") {
+		if !errors.As(err, &stuck) || stuck.Parked != 1 || stuck.Stuck != 2 || !strings.Contains(err.Error(), "retry -b jobs jobs/a") {
 			t.Errorf("Work returned %v", err)
 		}
 	})

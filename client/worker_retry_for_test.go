@@ -13,6 +13,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
 )
 
 func retryingFor(d time.Duration) client.WorkOptions {
@@ -91,10 +92,10 @@ func TestAWorkerWarnsOfANamespaceThatCutsRetryForShort(t *testing.T) {
 		b := newJobBoard(t, 1, jobSettings(4, 0))
 		for d, want := range map[time.Duration]int{7 * time.Second: 0, 8 * time.Second: 1} {
 			opts, heard := retryingFor(d), ""
-			opts.Concurrency, opts.OnError = 4, func(err error) { heard += err.Error() }
+			opts.Concurrency, opts.OnNotice = 4, func(n *wirepb.Notice) { heard += n.Text }
 			b.wantError(b.work(opts, succeeds), nil)
 			if strings.Count(heard, "after 7s of pauses") != want {
-				t.Errorf("with %v, OnError heard %q", d, heard)
+				t.Errorf("with %v, OnNotice heard %q", d, heard)
 			}
 		}
 	})
@@ -132,7 +133,7 @@ func TestUnderRetryForABadItemTakesNoOtherOfItsBatchWithIt(t *testing.T) {
 	}
 }
 
-func TestUnderRetryForAPausingSlotIsNamedOnceUntilItSucceeds(t *testing.T) {
+func TestUnderRetryForAPausingSlotIsNamedOnceInFiveMinutes(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		slots int
@@ -140,9 +141,8 @@ func TestUnderRetryForAPausingSlotIsNamedOnceUntilItSucceeds(t *testing.T) {
 		want  string
 	}{
 		"a dead slot":        {2, func(slot, _ int) bool { return slot == 1 }, `^slot 1: .*$`},
-		"two dead slots":     {3, func(slot, _ int) bool { return slot > 0 }, `^slot [12]: .*\nslot [12]: .*$`},
-		"two outages":        {1, func(_, second int) bool { return second < 10 || second/20 == 2 }, `^slot 0: .*\nslot 0: .*$`},
-		"many slots at once": {6, func(_, second int) bool { return second < 90 }, `^(slot \d: .*\n){2}slot \d: .*further slots.*$`},
+		"many slots at once": {6, func(_, second int) bool { return second < 90 }, `^slot \d: .*$`},
+		"a long outage":      {1, func(_, second int) bool { return second < 400 }, `^slot 0: .*\nslot 0: .*$`},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newJobBoard(t, 1, jobSettings(0, 0))
@@ -150,10 +150,10 @@ func TestUnderRetryForAPausingSlotIsNamedOnceUntilItSucceeds(t *testing.T) {
 				b.enqueue(&boardpb.Item{Key: fmt.Sprint("jobs/", i)})
 			}
 			var heard []string
-			opts, began := retryingFor(5*time.Minute), time.Now()
-			opts.Concurrency, opts.OnError = c.slots, func(err error) {
-				if refused, is := errors.AsType[*client.Error](err); is && refused.Result.Field == boardpb.FieldSlotPaused {
-					heard = append(heard, refused.Result.Message)
+			opts, began := retryingFor(10*time.Minute), time.Now()
+			opts.Concurrency, opts.OnNotice = c.slots, func(n *wirepb.Notice) {
+				if n.Subject == boardpb.FieldSlotPaused {
+					heard = append(heard, n.Text)
 				}
 			}
 			b.wantError(b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
@@ -165,7 +165,7 @@ func TestUnderRetryForAPausingSlotIsNamedOnceUntilItSucceeds(t *testing.T) {
 				return succeeds(ctx, l)
 			}), nil)
 			if !regexp.MustCompile(c.want).MatchString(strings.Join(heard, "\n")) {
-				t.Errorf("with %s, OnError heard %q", name, heard)
+				t.Errorf("with %s, OnNotice heard %q", name, heard)
 			}
 		})
 	}

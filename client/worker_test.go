@@ -87,7 +87,8 @@ func TestAnItemThatFailsAgainAndAgainIsPutOffLongerEachTime(t *testing.T) {
 			defer mu.Unlock()
 			if c.cmd.GetClaimNext() != nil {
 				res := granted("claims/x", uint64(len(put)+1), 5000)
-				res.Attempts = uint32(len(put) + 1)
+				res.Attempt = uint32(len(put) + 1)
+				res.Attempts = res.Attempt + 5 // those from before a retry do not count
 				return c.applied(res)
 			}
 			if f := c.cmd.GetFail(); f != nil {

@@ -1,6 +1,7 @@
 package transport_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,5 +76,33 @@ func TestTheReadsThatExplainAQueueStayWithinATokensKeys(t *testing.T) {
 			wantError(t, "results", err, nil)
 		}
 		wantReaders("results/ann/a@1", 0)
+	})
+}
+
+func TestAdviceTellsNothingOfItemsOutsideATokensKeys(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g, ctx := guardedCluster(t), t.Context()
+		boardOf := func(name string, keys ...string) *client.Board {
+			credential := workerNamed(name)
+			credential.Keys = keys
+			_, token := g.token(credential, 0)
+			return g.client(client.Config{Token: token}).Board("default")
+		}
+		ann, bob := boardOf("ann"), boardOf("bob", "claims/*")
+		_, err := ann.PostAll(ctx, []*boardpb.Item{{Key: "claims/run/secret", Value: []byte("1")}}, client.PostAllOptions{})
+		wantError(t, "post", err, nil)
+		for _, ask := range []wirepb.AdviceQuery_Ask{wirepb.AdviceQuery_ASK_START, wirepb.AdviceQuery_ASK_IDLE} {
+			for _, pattern := range []string{"claims/*", "claims/run"} {
+				for b, hearsOfIt := range map[*client.Board]bool{ann: true, bob: false} {
+					answer, _, err := b.Advice(ctx, &wirepb.AdviceQuery{Ask: ask, Pattern: pattern})
+					if err != nil || strings.Contains(answer.String(), "leaves out") != hearsOfIt {
+						t.Errorf("%v of %s: %v, %v", ask, pattern, answer, err)
+					}
+				}
+			}
+		}
+		_, _, err = bob.Advice(ctx, &wirepb.AdviceQuery{Ask: wirepb.AdviceQuery_ASK_IDLE, Pattern: "claims/**", UntilEmpty: true})
+		wantError(t, "a wider pattern", err, client.ErrForbidden)
 	})
 }

@@ -59,9 +59,6 @@ func TestAWaitSaysWhoIsInTheWay(t *testing.T) {
 	wantError(t, err, nil)
 
 	ctx := untilLogged(t)
-	wantError(t, typed.Work(ctx, board, typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}, returnInput[int]), nil)
-	wantWords(t, context.Cause(ctx), "claims/a, which test holds", "is free in", "WorkOptions.Duration")
-	ctx = untilLogged(t)
 	wantError(t, typed.WithLock(ctx, board, "src/a", doNothing), context.Canceled)
 	wantWords(t, context.Cause(ctx), `test holds "src"`, "is free in")
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"time"
 
 	"raftboard/client"
 )
@@ -36,9 +35,7 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 		}
 	}()
 	detachFromCtx := context.AfterFunc(ctx, letGo)
-	began := time.Now()
-	stopExplaining := b.explainWait(ctx, func() time.Duration { return time.Since(began) },
-		func(ctx context.Context) string { return b.describeLockHolder(ctx, name, loop.ID()) })
+	stopExplaining := b.explainWait(ctx, func(ctx context.Context) string { return b.describeLockHolder(ctx, name, loop.ID()) })
 	lock, _, err := loop.Lock(holding, []string{name}, client.LockOptions{Wait: client.MaxWait})
 	for errors.Is(err, client.ErrTimeout) && holding.Err() == nil { // the board ends each wait after MaxWait
 		lock, _, err = loop.Lock(holding, []string{name}, client.LockOptions{Wait: client.MaxWait})

@@ -12,11 +12,9 @@ import (
 	"raftboard/client/typed/internal/roundtrip"
 	"raftboard/fsm/marktext"
 	"raftboard/internal/platform"
-	"raftboard/transport/advice"
 )
 
-// WorkOptions are those of package client, with two other defaults. Without MaxAttempts, an item is parked after three
-// attempts or at its namespace's limit. Without OnError and OnItem, outages and failed attempts are logged with slog.
+// WorkOptions are those of package client. Without OnError and OnItem, outages and failed attempts are logged with slog.
 // Set RetryFor, so that an outage of a service that the jobs call parks nothing.
 type WorkOptions = client.WorkOptions
 
@@ -60,36 +58,10 @@ func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(
 			}
 		}
 	}
-	// The default of MaxAttempts depends on the board's settings, so read them first.
-	for opts.MaxAttempts == 0 && ctx.Err() == nil {
-		described, _, err := b.board.Describe(ctx, client.ReadOptions{})
-		// Only an outage is retried. Any other error is ignored here, because the first claim meets it too and reports it.
-		if !isOutage(err) {
-			opts.MaxAttempts = advice.AttemptLimit(opts.Pattern, described.GetHead().GetSettings())
-			break
-		}
-		opts.OnError(err)
-		select {
-		case <-opts.Abort:
-			return nil
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
-	}
-	jobs := activity{idleSince: time.Now()}
-	if opts.UntilEmpty {
-		stop := b.explainWait(ctx, jobs.idleFor, func(ctx context.Context) string { return b.describeHeldItem(ctx, opts.Pattern) })
-		defer stop()
-	}
 	err := b.board.Work(ctx, opts, func(ctx context.Context, lease *client.Lease) (client.Done, error) {
-		jobs.addJobs(1)
-		defer jobs.addJobs(-1)
 		result, err := attempt(ctx, b, lease, fn)
 		return client.Done{Result: result}, err
 	})
-	if err == nil && opts.UntilEmpty && !jobs.hadJob {
-		b.noteNearMiss(ctx, opts.Pattern)
-	}
 	return b.explainUndeclared(ctx, err, opts.Pattern, asItem)
 }
 

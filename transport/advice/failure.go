@@ -56,7 +56,7 @@ func (w Worker) Overdue(attempt uint32) string {
 }
 
 // PassedOver returns the notice for a claim that has got no item because the worker's jobs keep failing, or else nil. slot may be nil.
-// Its subject is the answer's field. All slots share it, because in an outage every slot pauses.
+// Its subject is the answer's field. All slots share that, because in an outage every slot pauses.
 func (w Worker) PassedOver(slot *uint32, claim *boardpb.Result) *wirepb.Notice {
 	const check = "check this machine and the services that its jobs call"
 	var wording *boardpb.Wording

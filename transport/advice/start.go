@@ -15,14 +15,11 @@ import (
 // which a namespace's default must allow for. It outlasts several elections.
 const WorkerLease = 30 * time.Second
 
-// SubjectRetryFor begins the subject of a notice that a namespace cuts the worker's retries short.
-const SubjectRetryFor = "retry_for"
-
 // Start answers a worker's start, as far as the board's settings decide it. settings is nil if the board does not exist yet.
 // It does not check the pattern, because the first claim explains a bad one better.
 func (w Worker) Start(settings *boardpb.BoardSettings) *wirepb.AdviceAnswer {
 	start := &wirepb.StartAdvice{Pattern: w.meantPattern(settings)}
-	reached := Namespaces(start.Pattern, settings)
+	reached := namespaces(start.Pattern, settings)
 	switch {
 	case w.MaxAttempts == nil:
 		start.MaxAttempts = AttemptLimit(start.Pattern, settings)
@@ -51,7 +48,7 @@ func (w Worker) meantPattern(settings *boardpb.BoardSettings) string {
 	switch {
 	case strings.HasSuffix(w.Pattern, "/"):
 		return w.Pattern + "**"
-	case w.Language == wirepb.AdviceQuery_LANGUAGE_PYTHON && IsBareName(w.Pattern) && len(Namespaces(w.Pattern, settings)) == 0:
+	case w.Language == wirepb.AdviceQuery_LANGUAGE_PYTHON && IsBareName(w.Pattern) && len(namespaces(w.Pattern, settings)) == 0:
 		return w.Pattern + "/**"
 	}
 	return w.Pattern
@@ -70,7 +67,7 @@ func (w Worker) cutsRetriesShort(ns *boardpb.Namespace) *wirepb.Notice {
 	if ns.MaxAttempts == 0 || paused >= retryFor {
 		return nil
 	}
-	return w.Notice(SubjectRetryFor+" "+ns.Pattern, Rarely, hint.New("the namespace $namespace has max_attempts $limit, which parks a failing "+
+	return w.Notice("retry_for "+ns.Pattern, Rarely, hint.New("the namespace $namespace has max_attempts $limit, which parks a failing "+
 		"item after $paused of pauses, and so cuts $option short; to retry for the whole time, set it to 0: {board-set $setting}",
 		ns.Pattern, ns.MaxAttempts, paused, w.Options().RetryFor, ns.Pattern+":max_attempts=0"))
 }
@@ -79,14 +76,14 @@ func (w Worker) cutsRetriesShort(ns *boardpb.Namespace) *wirepb.Notice {
 // so that the board's own limit decides wherever there is one.
 func AttemptLimit(pattern string, settings *boardpb.BoardSettings) uint32 {
 	limit := uint32(boardpb.DefaultFailures)
-	for _, ns := range Namespaces(pattern, settings) {
+	for _, ns := range namespaces(pattern, settings) {
 		limit = max(limit, ns.MaxAttempts)
 	}
 	return limit
 }
 
-// Namespaces lists the namespaces of items that a key or pattern reaches.
-func Namespaces(pattern string, settings *boardpb.BoardSettings) (reached []*boardpb.Namespace) {
+// namespaces lists the namespaces of items that a key or pattern reaches.
+func namespaces(pattern string, settings *boardpb.BoardSettings) (reached []*boardpb.Namespace) {
 	for _, ns := range settings.GetNamespaces() {
 		if ns.Mode == boardpb.Mode_MODE_LEASED && overlap(strings.Split(pattern, "/"), strings.Split(ns.Pattern, "/")) {
 			reached = append(reached, ns)

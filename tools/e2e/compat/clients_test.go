@@ -3,8 +3,10 @@
 package compat
 
 import (
+	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -73,6 +75,32 @@ func TestReleasedNodesRefuseWhatIsNewWithAdvice(t *testing.T) {
 	t.Parallel()
 	old := startCluster(t, 1, oldBinary)
 	old.wantNewOperationsRefused("upgrade the nodes")
+}
+
+func TestAWorkerWorksOnAReleasedNodeUnlessItEndsWithItsQueue(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, oldBinary)
+	c.run(oldBinary, "post claims/a 1")
+	ctx, stop := context.WithTimeout(t.Context(), patience)
+	defer stop()
+	var attempts []client.AttemptOutcome
+	opts := client.WorkOptions{Pattern: "claims/*", UntilEmpty: true, RetryAfter: time.Millisecond, OnItem: func(a client.Attempt) {
+		if attempts = append(attempts, a.Outcome); a.Outcome == client.AttemptParked {
+			stop()
+		}
+	}}
+	fails := func(context.Context, *client.Lease) (client.Done, error) { return client.Done{}, errors.New("no") }
+	wantNotActive(t, c.board().Work(ctx, opts, fails), "upgrade the nodes first")
+	opts.UntilEmpty = false
+	must(t, c.board().Work(ctx, opts, fails))
+	if got := fmt.Sprint(attempts); got != "[failed failed parked]" {
+		t.Errorf("the attempts are %s", got)
+	}
+
+	c.restart(0, newBinary, holdAt(oldLevel()))
+	c.awaitHealthy()
+	c.run(newBinary, "post claims/b 1")
+	c.run(newBinary, "work claims/b --until-empty -- /bin/cat")
 }
 
 func TestAReleasedNodeStillExportsForACallerWhoAcceptsAStaleCopy(t *testing.T) {

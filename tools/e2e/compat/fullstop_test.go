@@ -86,13 +86,16 @@ func TestEachReleasesLastNodeIsRecovered(t *testing.T) {
 func TestEachReleaseWorksWithThisTreeOrIsToldToUpgrade(t *testing.T) {
 	t.Parallel()
 	// An old node refuses a write with a field that it does not know, so only a worker must be stopped before it begins.
-	for _, mix := range []struct{ node, client, line string }{
-		{oldBinary, newBinary, "work claims/* --until-empty -- /bin/cat"},
-		{newBinary, oldBinary, "append facts/a 1"},
+	for _, mix := range []struct {
+		node, client, line string
+		isRefused          bool
+	}{
+		{oldBinary, newBinary, "work claims/* --until-empty -- /bin/cat", true}, // no release tells a worker when its queue has ended
+		{newBinary, oldBinary, "append facts/a 1", needsFullStop()},
 	} {
 		c := startCluster(t, 1, mix.node)
 		c.run(mix.node, "post claims/a 1")
-		if _, err := c.try(mix.client, mix.line); !needsFullStop() {
+		if _, err := c.try(mix.client, mix.line); !mix.isRefused {
 			must(t, err)
 		} else if err == nil || !strings.Contains(strings.ToLower(err.Error()), "upgrade") {
 			t.Errorf("%s from %s gives %v, and should be refused with advice", mix.line, mix.client, err)

@@ -34,7 +34,7 @@ type app struct {
 // Commands returns the top-level commands of this package.
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
-	return []*cobra.Command{remote.NotingNested(a.workerCommand()), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
+	return []*cobra.Command{a.workerCommand(), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
 		a.completeCommand(), a.failCommand(), remote.NotingNested(a.claimsCommand()),
 		a.loopCommand(), a.runCommand(), a.progressCommand(), a.stepCommand(), a.stepsCommand(), a.landingCommand(),
 		a.waitsCommand(), a.answerCommand(), a.treeChangesCommand()}

@@ -28,6 +28,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/budgettext"
+	wirepb "raftboard/transport/pb"
 )
 
 // logEvery is how often progress, or the same kind of warning, gets a line in a log.
@@ -198,10 +199,7 @@ func (d *workDisplay) reasonOf(at client.Attempt, ending error) string {
 // trouble warns of an error that the worker survives. It limits repeats, because in an outage each of the parallel jobs
 // reports the same every second.
 func (d *workDisplay) trouble(err error) {
-	// A warning about outages is printed even under --quiet, because the worker's final summary does not show it.
-	if e, is := errors.AsType[*client.Error](err); is && isAboutOutages(e.Result) {
-		d.sayLost("warning: " + e.Result.Message)
-	} else if code := client.CodeOf(err); time.Since(d.warnedAt[code]) >= logEvery {
+	if code := client.CodeOf(err); time.Since(d.warnedAt[code]) >= logEvery {
 		if d.warnedAt == nil {
 			d.warnedAt = map[boardpb.Code]time.Time{}
 		}
@@ -210,14 +208,14 @@ func (d *workDisplay) trouble(err error) {
 	}
 }
 
-// isAboutOutages tells whether r says one of two things: that the board holds items back from this worker because its jobs
-// fail, or that a namespace cuts the worker's retries short.
-func isAboutOutages(r *boardpb.Result) bool {
-	switch r.GetField() {
-	case boardpb.FieldBackingOff, boardpb.FieldRidingOut, boardpb.FieldSlotPaused, "retry_for":
-		return true
+// notice prints what the board has to say. --quiet hides only the minor notices, because the final summary shows none of the others.
+func (d *workDisplay) notice(n *wirepb.Notice) {
+	text := d.a.console.Worded(n.Wording)
+	if n.Minor {
+		d.say("note: " + text)
+	} else {
+		d.sayLost("warning: " + text)
 	}
-	return false
 }
 
 func (d *workDisplay) progress(p client.WorkProgress) {
@@ -279,10 +277,6 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 	}
 	// Forget the stops that have ended, so that the next stop of the same queue is announced again.
 	maps.DeleteFunc(d.explained, func(reason string, wasStop bool) bool { return wasStop && !isStop[reason] })
-	// Owed counts the items that triggers have yet to post, because the board is full.
-	if p.Queue.GetOwed() > 0 && p.Running+p.Queue.GetCounts().GetReady() == 0 {
-		once("owed", "waiting: "+d.a.console.OwedText(p.Queue))
-	}
 	// A queue is open while more items may be posted. An item that comes after the whole queue stays blocked for that long,
 	// so blocked items do not count as work here.
 	idle := p.Running == 0 && p.Left() <= p.Queue.GetCounts().GetBlocked()
@@ -347,9 +341,6 @@ func (d *workDisplay) finish(err error) error {
 			d.draw(where.Where+"; start work again on this machine once it can be stored\n", "")
 		}
 		return cli.Refused(err)
-	}
-	if d.untilEmpty {
-		d.a.console.NoteStillToPost(p.Queue)
 	}
 	return errors.Join(err, d.a.console.Out.Print(render.View{Object: d.summaryObject(outcome, p), Text: text}))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"raftboard/client"
+	"raftboard/client/keynames"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
@@ -19,6 +21,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/transport/advice"
+	wirepb "raftboard/transport/pb"
 	"raftboard/transport/transfer"
 )
 
@@ -187,12 +190,13 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			}
 			// The board will refuse a bare name that no namespace declares. The hint of that refusal corrects the whole
 			// line, so no warning is needed then.
-			if !isBareName(opts.Pattern) || a.isDeclared(ctx, opts.Pattern) {
+			if !advice.IsBareName(opts.Pattern) || isDeclared(described.GetHead().GetSettings(), opts.Pattern) {
 				line.warnOfDoubts()
 			}
-			if !c.Flags().Changed("max-attempts") {
+			switch isGiven := c.Flags().Changed("max-attempts"); {
+			case !isGiven && git.Name != "": // the branch needs the default before the worker starts
 				opts.MaxAttempts = advice.AttemptLimit(opts.Pattern, described.GetHead().GetSettings())
-			} else if opts.MaxAttempts == 0 && opts.RetryFor == 0 {
+			case isGiven && opts.MaxAttempts == 0 && opts.RetryFor == 0:
 				opts.MaxAttempts = boardpb.NoAttemptLimit
 			}
 			return a.work(ctx, b, opts, batch, git, &runner, output, line)
@@ -253,7 +257,6 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	if err := a.remote.LearnName(ctx); err != nil {
 		return err
 	}
-	warnedOfPattern := a.warnOfSingleKey(ctx, b, line)
 	guard, stopGuard, err := a.remote.StartGuard(ctx)
 	if err != nil {
 		return err
@@ -272,6 +275,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.FinishesKept = true // a job first stores the output that this machine has kept from an earlier attempt
 	opts.Abort = aborted.Done()
 	opts.OnProgress, opts.OnError = display.progress, display.trouble
+	opts.OnNotice, opts.Language = display.notice, wirepb.AdviceQuery_LANGUAGE_COMMAND_LINE
 	opts.Loop.TTL, opts.Loop.Label = min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), "work"
 
 	w := &workRun{app: a, runner: runner, output: output, command: fmt.Sprintf("%q", runner.Argv), display: display, timeLimit: opts.TimeLimit, retryFor: opts.RetryFor,
@@ -298,13 +302,13 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	if err == nil && (interrupted.Err() != nil || stoppedBeforeEmpty) {
 		err = context.Canceled
 	}
-	if err := display.finish(err); err != nil {
-		return err
-	}
-	if opts.UntilEmpty && !warnedOfPattern {
-		a.noteUnusedPattern(ctx, b, opts.Pattern, display.latest)
-	}
-	return nil
+	return display.finish(err)
+}
+
+// isDeclared tells whether a namespace covers a key. Trying to read the key would not show that, because
+// "raftboard dev --any-key" also answers reads of undeclared keys.
+func isDeclared(settings *boardpb.BoardSettings, key string) bool {
+	return slices.ContainsFunc(settings.GetNamespaces(), func(ns *boardpb.Namespace) bool { return keynames.Match(ns.GetPattern(), key) })
 }
 
 func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done client.Done, err error) {

@@ -90,19 +90,12 @@ func (w *waitWatcher) lookAtQuestions(ctx context.Context, counts string) {
 	w.question, w.countsAtQuestion = question, counts
 }
 
-// explain says why a group of failed items waits. It prints nothing, and returns false, if they only wait for a free
-// worker.
+// explain says why a group of failed items waits, if some are between two retries or their last try must run elsewhere. Otherwise it
+// returns false: they wait only for a free worker, or the board has a notice about them.
 func (w *waitWatcher) explain(wait *wirepb.RetryWait) bool {
-	text := "waiting: " + queuetext.Waiting(wait) + "; " + w.display.a.console.Worded(queuetext.HowToEnd(wait))
-	switch {
-	// The items' last attempts wait for an outage to end. Say so even under --quiet: the worker may run no job
-	// in all that time, and would seem to hang.
-	case wait.RidesOut:
-		w.display.sayLost(text)
-	case wait.Pausing+wait.NeedSecondSlot > 0: // some are between two retries, or their last try must run elsewhere
-		w.display.say(text)
-	default:
+	if wait.Pausing+wait.NeedSecondSlot == 0 {
 		return false
 	}
+	w.display.say("waiting: " + queuetext.Waiting(wait) + "; " + w.display.a.console.Worded(queuetext.HowToEnd(wait)))
 	return true
 }
