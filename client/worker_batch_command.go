@@ -106,7 +106,7 @@ func unsent(res *boardpb.Result) *boardpb.Result {
 	switch res.Code {
 	case boardpb.Code_CODE_UNAVAILABLE:
 		return unanswered(boardpb.Proposed_PROPOSED_NO, nil, "an earlier step got no answer: %s", res.Message).Result
-	case boardpb.Code_CODE_REQUEST_ID_REUSED:
+	case boardpb.Code_CODE_REQUEST_ID_REUSED, boardpb.Code_CODE_EXPIRED_REQUEST:
 		return res
 	}
 	return nil
@@ -184,6 +184,9 @@ func (b *Board) judgeBatch(ans answer, err error, n int) error {
 	switch CodeOf(err) {
 	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_REQUEST_ID_REUSED,
 		boardpb.Code_CODE_UNAUTHENTICATED, boardpb.Code_CODE_RESET:
+		return err
+	// This is a late copy of a batch that has run. One by one, its steps would get new keys, and so run again.
+	case boardpb.Code_CODE_EXPIRED_REQUEST:
 		return err
 	}
 	if errors.Is(err, ErrLimitKeys) {

@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -12,21 +13,27 @@ import (
 
 type reportKey struct{}
 
-// WithReport adds the report of each attempt to the command that ends that attempt. It works
+// WithReport adds the report of each attempt to the command that ends that attempt, or stores its steps. It works
 // through the context, because a request may be split into several commands.
 func WithReport(ctx context.Context, report *boardpb.Report) context.Context {
 	return context.WithValue(ctx, reportKey{}, report)
 }
 
-// applyWithReport sends a command with the reports of the attempts that it ends.
+// applyWithReport sends a command with the reports that belong to it.
 func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	report, _ := ctx.Value(reportKey{}).(*boardpb.Report)
-	var attempts []*boardpb.AttemptReport
-	for _, a := range report.GetAttempts() {
-		if cmd := request.GetCommand(); ends(cmd, a) || slices.ContainsFunc(cmd.GetWorkBatch().GetSteps(), func(s *boardpb.WorkStep) bool { return ends(s, a) }) {
-			attempts = append(attempts, a)
-		}
+	if len(report.GetAttempts()) == 0 {
+		return c.Conn.Apply(ctx, request)
 	}
+	cmd := request.GetCommand()
+	carriers := map[carrier]bool{carrierOf(cmd): true}
+	for _, step := range cmd.GetWorkBatch().GetSteps() {
+		carriers[carrierOf(step)] = true
+	}
+	attempts := slices.DeleteFunc(slices.Clone(report.Attempts), func(a *boardpb.AttemptReport) bool {
+		ends, stores := carriers[carrier{key: a.Key}], carriers[carrier{key: a.Key, storesSteps: true}]
+		return !ends && (!stores || a.Last)
+	})
 	if len(attempts) == 0 {
 		return c.Conn.Apply(ctx, request)
 	}
@@ -40,8 +47,18 @@ type operation interface {
 	GetComplete() *boardpb.Complete
 	GetFail() *boardpb.Fail
 	GetRelease() *boardpb.Release
+	GetStoreSteps() *boardpb.StoreSteps
 }
 
-func ends(op operation, a *boardpb.AttemptReport) bool {
-	return op.GetComplete().GetKey() == a.Key || op.GetFail().GetKey() == a.Key || op.GetRelease().GetKey() == a.Key
+// A carrier is an operation that can carry a report on an item. One that only stores steps carries no last report.
+type carrier struct {
+	key         string
+	storesSteps bool
+}
+
+func carrierOf(op operation) carrier {
+	if o := op.GetStoreSteps(); o != nil {
+		return carrier{key: o.Key, storesSteps: true}
+	}
+	return carrier{key: cmp.Or(op.GetComplete().GetKey(), op.GetFail().GetKey(), op.GetRelease().GetKey())}
 }

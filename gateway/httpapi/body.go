@@ -120,6 +120,9 @@ func takesUnits(t reflect.Type) bool {
 	return reflect.PointerTo(t).Implements(reflect.TypeFor[withUnits]())
 }
 
+// failsAlone is an element of a list whose refusal leaves the other elements standing.
+type failsAlone interface{ refuse(error) }
+
 // decodeJSON stores a valid JSON value in v. The path names it in a refusal, and is "" for the body.
 func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 	switch kind := v.Kind(); {
@@ -136,7 +139,17 @@ func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 		return decodeStruct(path, raw, f.members, nil, v)
 	case kind == reflect.Slice && raw[0] == '[':
 		v.Set(reflect.MakeSlice(v.Type(), 0, 0))
-		return eachElement(path, raw, func(path, _ string, raw []byte) error { return f.decodeJSON(path, raw, appendZero(v)) })
+		return eachElement(path, raw, func(path, _ string, raw []byte) error {
+			element := appendZero(v)
+			err := f.decodeJSON(path, raw, element)
+			if err != nil && element.Kind() == reflect.Struct {
+				if alone, is := element.Addr().Interface().(failsAlone); is {
+					alone.refuse(err)
+					return nil
+				}
+			}
+			return err
+		})
 	case v.Type() == reflect.TypeFor[oneOrMore]() && raw[0] == '"':
 		return f.decodeJSON(path, raw, appendZero(v))
 	case kind == reflect.Map && raw[0] == '{':

@@ -221,7 +221,7 @@ type (
 	}
 	failure struct {
 		Reason      string       `json:"reason" doc:"The next claimant is told this. The first 512 bytes are kept."`
-		RetryAfter  int64        `json:"retry_after_ms" doc:"How long nobody can claim the item."`
+		RetryAfter  *int64       `json:"retry_after_ms" doc:"How long nobody can claim the item."`
 		RetryHeader jsonform.Raw `json:"retry_after" doc:"Instead of retry_after_ms: the seconds or the date of a provider's header Retry-After."`
 		Park        bool         `json:"park" doc:"Take the item out of the queue until somebody retries it."`
 		FailedWait  string       `json:"failed_wait" doc:"The wait whose failure has ended your job. A retry then repeats it, even if the job has stored steps meanwhile."`
@@ -253,7 +253,7 @@ func (in failure) op() (*boardpb.Fail, error) {
 		return nil, badRequest("kind", "use crash, check or time_limit, or leave it out", "%q is no kind of failure", in.Kind)
 	}
 	const leastDelayMs = 0 // a failure takes a header that asks for no delay at its word
-	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, leastDelayMs)
+	ms, err := delayMs("retry_after", in.RetryHeader, *cmp.Or(in.RetryAfter, new(int64)), leastDelayMs)
 	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: ms, Park: in.Park, Kind: kind, KeepsOutput: in.KeepsOutput, FailedWait: in.FailedWait}, err
 }
 
@@ -340,18 +340,31 @@ func failClaim(q *request, in *struct {
 	})
 }
 
-func releaseClaim(q *request, in *struct {
-	onClaim
+// loneRelease is a release outside a batch.
+type loneRelease struct {
 	release
 	IgnoreClaimLimit bool `json:"ignore_claim_limit" doc:"Count this attempt, but do not park the item for the claim's max_attempts. That of the namespace still applies."`
+}
+
+func (in loneRelease) op() (*boardpb.Release, error) {
+	op, err := in.release.op()
+	if err != nil {
+		return nil, err
+	}
+	countsAsAttempt := !in.Refund && op.RetryAfterMs == 0 && op.PauseWorkerMs == 0
+	op.IgnoreClaimLimit = in.IgnoreClaimLimit && countsAsAttempt
+	return op, nil
+}
+
+func releaseClaim(q *request, in *struct {
+	onClaim
+	loneRelease
 }) (jsonform.Object, error) {
 	return in.write(q, in.Report, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
 		op, err := in.op()
 		if err != nil {
 			return nil, err
 		}
-		countsAsAttempt := !in.Refund && op.RetryAfterMs == 0 && op.PauseWorkerMs == 0
-		op.IgnoreClaimLimit = in.IgnoreClaimLimit && countsAsAttempt
 		return q.loops.ReleaseWith(q.ctx, who, h, op)
 	})
 }

@@ -48,7 +48,7 @@ func isForm(r *http.Request) bool {
 // declaringVerbs is a constant: for each route with which a namespace is first used, the command whose kind of namespace it needs.
 // A client's mutate begins with getKey, and its worker with openLoop or getQueue.
 var declaringVerbs = map[string]string{"getKey": "set", "setKey": "set", "appendItem": "append", "postItems": "post",
-	"claim": "work", "claimBatch": "work", "openLoop": "work", "getQueue": "work"}
+	"claim": "work", "claimBatch": "work", "sync": "work", "openLoop": "work", "getQueue": "work"}
 
 // explainUndeclared adds to call what words the fix for an undeclared key. It returns the body of POST /namespaces that lets a refused
 // request succeed, or nil. It reads the namespaces with the caller's rights.

@@ -120,17 +120,29 @@ func (q *request) attachReports(handles []lease.Handle, given []*report) error {
 		if in == nil {
 			continue
 		}
-		// The board would end the lease and drop the whole report, whose counts a budget may need.
-		if err := checkLastReport(in); err != nil {
-			return err
-		}
-		one, err := q.parseReport("report.", handles[i], in)
+		one, err := q.parseLastReport(handles[i], in)
 		if err != nil {
 			return err
 		}
-		one.News.Last = in.Last == nil || *in.Last
 		reports = append(reports, one)
 	}
+	return q.carry(reports)
+}
+
+func (q *request) parseLastReport(h lease.Handle, in *report) (lease.Report, error) {
+	// The board would end the lease and drop the whole report, whose counts a budget may need.
+	if err := checkLastReport(in); err != nil {
+		return lease.Report{}, err
+	}
+	one, err := q.parseReport("report.", h, in)
+	if err == nil {
+		one.News.Last = in.Last == nil || *in.Last
+	}
+	return one, err
+}
+
+// carry lets each report travel with the request's command that ends its lease, or stores its steps.
+func (q *request) carry(reports []lease.Report) error {
 	if len(reports) == 0 {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 func (a *api) groups() []group {
 	return []group{
 		a.indexRoutes(),
-		claimRoutes(), batchRoutes(),
+		claimRoutes(), batchRoutes(), syncRoutes(),
 		queueRoutes(),
 		loopRoutes(),
 		lockRoutes(), inboxRoutes(),

@@ -246,8 +246,12 @@ var postedReads = map[string][]string{
 	"listEndedClaims":  {"POST /claims/ended\n" + `{"leases":["LEASE"]}`},
 	"runMemoryCommand": {"POST /memory\n" + `{"command":"view","path":"/shared_memory"}`},
 	"runTool":          {"POST /tools/bb_claim\n" + `{"next":"claims/red/capped"}`},
-	"takeNotice":       {"POST /notice"},
-	"waitForNews":      {"POST /wait\n" + `{"watch":["lease:claims/red/**"],"after_rev":1}`, "POST /wait\n" + `{"watch":["lease:claims/**"],"after_rev":1}`},
+	"sync": {"POST /sync\n" + `{"worker":{"pattern":"claims/red/*","asks":"start","retry_for_ms":60000}}`,
+		"POST /sync\n" + `{"worker":{"pattern":"claims/red/*","asks":"idle","until_empty":true,"idle_ms":60000}}`,
+		"POST /sync\n" + `{"worker":{"pattern":"claims/red/needs","asks":"idle","until_empty":true}}`,
+		"POST /sync\n" + `{"worker":{"pattern":"claims/red/made-*","asks":"idle","until_empty":true}}`},
+	"takeNotice":  {"POST /notice"},
+	"waitForNews": {"POST /wait\n" + `{"watch":["lease:claims/red/**"],"after_rev":1}`, "POST /wait\n" + `{"watch":["lease:claims/**"],"after_rev":1}`},
 }
 
 // writeRoutes is a constant: all other routes that are no GET.

@@ -55,8 +55,8 @@ func getClaimSteps(q *request, in *struct {
 	return in.read(q, h.Key, h.Generation)
 }
 
-func storeSteps(q *request, in *struct {
-	onClaim
+// stepChanges stores and forgets steps of one item.
+type stepChanges struct {
 	Steps []struct {
 		Name  string       `json:"name" required:"true" doc:"Up to 256 bytes, without control characters."`
 		Value jsonform.Raw `json:"value" required:"true" doc:"It replaces an earlier value."`
@@ -66,20 +66,29 @@ func storeSteps(q *request, in *struct {
 
 	Counts countsByName `json:"counts" doc:"Totals of this attempt, as in a report. They are stored with the steps, so that no crash keeps a step without its cost."`
 	risingNames
+}
+
+func (in *stepChanges) op(h lease.Handle) *boardpb.StoreSteps {
+	op := &boardpb.StoreSteps{Key: h.Key, Generation: h.Generation, Repeated: in.Repeated}
+	for _, step := range in.Steps {
+		op.Steps = append(op.Steps, &boardpb.StepValue{Name: step.Name, Value: step.Value})
+	}
+	// A step without a value tells the board to forget that step.
+	for _, name := range in.Forget {
+		op.Steps = append(op.Steps, &boardpb.StepValue{Name: name})
+	}
+	return op
+}
+
+func storeSteps(q *request, in *struct {
+	onClaim
+	stepChanges
 }) (jsonform.Object, error) {
 	totals, err := parseCounts(in.Counts, in.Rising)
 	if err != nil {
 		return nil, err
 	}
 	return in.write(q, nil, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
-		op := &boardpb.StoreSteps{Key: h.Key, Generation: h.Generation, Repeated: in.Repeated}
-		for _, step := range in.Steps {
-			op.Steps = append(op.Steps, &boardpb.StepValue{Name: step.Name, Value: step.Value})
-		}
-		// A step without a value tells the board to forget that step.
-		for _, name := range in.Forget {
-			op.Steps = append(op.Steps, &boardpb.StepValue{Name: name})
-		}
-		return q.loops.Do(q.ctx, who, h, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: attemptinfo.CountsReport(h.Ref(), totals)})
+		return q.loops.Do(q.ctx, who, h, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: in.op(h)}, WithReport: attemptinfo.CountsReport(h.Ref(), totals)})
 	})
 }

@@ -33,7 +33,8 @@ type Ending struct {
 	Release  *boardpb.Release
 }
 
-func (e Ending) step() *boardpb.WorkStep {
+// Step returns the ending as an operation of a work batch.
+func (e Ending) Step() *boardpb.WorkStep {
 	h := e.Handle
 	step := &boardpb.WorkStep{Loop: h.Loop}
 	switch {
@@ -50,10 +51,10 @@ func (e Ending) step() *boardpb.WorkStep {
 	return step
 }
 
-// steps returns the operations that claim count items of the pattern r.Next. The leases will belong to the given loop
+// Steps returns the operations that claim count items of the pattern r.Next. The leases will belong to the given loop
 // (a session on the board), or to the command's loop if loop is "". A WorkStep is one operation of a batch, and has
 // nothing to do with the saved steps of a job.
-func (r Request) steps(loop string, count int) []*boardpb.WorkStep {
+func (r Request) Steps(loop string, count int) []*boardpb.WorkStep {
 	op := &boardpb.ClaimNext{Pattern: r.Next, DurationMs: r.TTLMs, MaxAttempts: r.MaxAttempts, TimeLimitMs: r.TimeLimitMs}
 	step := &boardpb.WorkStep_ClaimNext{ClaimNext: op}
 	// A claim with Joins gets no item if that would put a retried item into a batch with others. The first claim has nothing to join.
@@ -88,7 +89,7 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 		if opened {
 			ctx = inprocess.Patient(ctx)
 		}
-		got, err = ls.runBatch(ctx, who, loop, nil, req.steps("", count))
+		got, err = ls.runBatch(ctx, who, loop, nil, req.Steps("", count))
 		if err == nil && len(got.Grants) == 0 && got.Missing.Code != boardpb.Code_CODE_UNSPECIFIED {
 			err = &client.Error{Result: got.Missing}
 		}
@@ -101,12 +102,15 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 	if mayWait := req.WaitMs != 0 && !got.Missing.PassedOver(); !mayWait {
 		return got, nil
 	}
-	return ls.awaitBatch(ctx, who, req, count)
+	return ls.AwaitBatch(ctx, who, req, count)
 }
 
-// awaitBatch waits for the first item, and then claims the rest without waiting. These are two
+// AwaitBatch waits for the first item, and then claims the rest without waiting. These are two
 // commands, so each gets its own idempotency key, which is derived from the caller's.
-func (ls *Loops) awaitBatch(ctx context.Context, who Caller, req Request, count int) (Batch, error) {
+func (ls *Loops) AwaitBatch(ctx context.Context, who Caller, req Request, count int) (Batch, error) {
+	if err := req.check(); err != nil {
+		return Batch{}, err
+	}
 	waiter, rest := who, who
 	waiter.Key, rest.Key = keynames.BranchSubkey(who.Key, "wait"), keynames.BranchSubkey(who.Key, "rest")
 	first, res, err := ls.acquire(ctx, waiter, req, nil)
@@ -120,7 +124,7 @@ func (ls *Loops) awaitBatch(ctx context.Context, who Caller, req Request, count 
 	case req.RetriesAlone && client.AttemptOf(first[0].Result) > 1:
 		return Batch{Grants: first, Missing: boardpb.RunsAlone(req.Next)}, nil
 	}
-	got, err := ls.runBatch(inprocess.Patient(ctx), rest, first[0].Handle.Loop, nil, req.steps("", count)[1:])
+	got, err := ls.runBatch(inprocess.Patient(ctx), rest, first[0].Handle.Loop, nil, req.Steps("", count)[1:])
 	if err != nil {
 		if who.Key == "" { // without an idempotency key, the caller cannot ask for the first grant again
 			cleanUpAfter(ctx, func(ctx context.Context) { ls.giveBackAll(ctx, who, []Handle{first[0].Handle}) })
@@ -143,7 +147,7 @@ func (ls *Loops) FinishBatch(ctx context.Context, who Caller, endings []Ending, 
 		if err := checkCount("count", count); err != nil {
 			return Batch{}, err
 		}
-		claims = next.steps(endings[0].Handle.Loop, count)
+		claims = next.Steps(endings[0].Handle.Loop, count)
 	}
 	// Each step names its loop and the command none, so a retry is answered even after those loops have ended.
 	got, err := ls.runBatch(ctx, who, "", endings, claims)
@@ -187,7 +191,7 @@ func refusedAsAWhole(results []*boardpb.Result) error {
 func (ls *Loops) runBatch(ctx context.Context, who Caller, loop string, endings []Ending, claims []*boardpb.WorkStep) (Batch, error) {
 	steps := make([]*boardpb.WorkStep, 0, len(endings)+len(claims))
 	for _, e := range endings {
-		steps = append(steps, e.step())
+		steps = append(steps, e.Step())
 	}
 	steps = append(steps, claims...)
 	key, releaseKey := who.Key, func() {}
@@ -203,10 +207,13 @@ func (ls *Loops) runBatch(ctx context.Context, who Caller, loop string, endings 
 	}
 
 	results := ask(ctx)
-	got, err := c.acceptBatch(ctx, endings, results)
-	if err == nil || !slices.ContainsFunc(results, mayHaveRun) {
+	outcomes, err := ls.acceptAll(ctx, who, loop, steps, results)
+	if len(claims) > 0 {
+		err = cmp.Or(err, ctx.Err())
+	}
+	if err == nil || !anyMayHaveRun(results) {
 		releaseKey()
-		return got, err
+		return BatchOf(outcomes), err
 	}
 	if who.Key == "" && len(claims) > 0 {
 		cleanUpAfter(ctx, func(ctx context.Context) {
@@ -231,49 +238,23 @@ func (ls *Loops) runBatch(ctx context.Context, who Caller, loop string, endings 
 
 func inDoubt(res *boardpb.Result) bool { return res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN }
 
-func mayHaveRun(res *boardpb.Result) bool {
-	return res.Outcome == boardpb.Outcome_OUTCOME_OK || inDoubt(res)
+func anyMayHaveRun(results []*boardpb.Result) bool {
+	return slices.ContainsFunc(results, func(res *boardpb.Result) bool { return res.Outcome == boardpb.Outcome_OUTCOME_OK || inDoubt(res) })
 }
 
-// acceptBatch turns the answers to the endings, and to the claims that follow them, into a Batch.
-func (c *claim) acceptBatch(ctx context.Context, endings []Ending, results []*boardpb.Result) (Batch, error) {
-	for _, res := range results {
-		if err := (&client.Error{Result: res}); transient(err) || res.Code == boardpb.Code_CODE_INTERNAL {
-			return Batch{}, err
+// BatchOf gathers outcomes, whose claims all belong to one loop.
+func BatchOf(outcomes []Outcome) (got Batch) {
+	for _, o := range outcomes {
+		if o.Result != nil {
+			got.Results = append(got.Results, o.Result)
+		}
+		if o.Grant != nil {
+			got.Grants = append(got.Grants, *o.Grant)
+		} else if got.Missing == nil {
+			got.Missing = o.Claim
 		}
 	}
-	got := Batch{Results: slices.Clone(results[:len(endings)])}
-	claims := slices.Clone(results[len(endings):])
-	grants := make([][]Grant, len(claims))
-	err := sideBySide(len(results), func(i int) (err error) {
-		if i < len(endings) {
-			// The caller may know only its lease and not the loop, so "the loop has ended" would not help it.
-			// The refusal of a heartbeat says what became of the lease, and we answer with that.
-			if loopGone(&client.Error{Result: results[i]}) {
-				if _, err = c.loops.Heartbeat(inprocess.Patient(ctx), c.who, endings[i].Handle, nil); final(err) {
-					got.Results[i], err = refusalOf(err), nil
-				}
-			}
-			return err
-		}
-		n := i - len(endings) // the remaining results answer the claims
-		if claims[n].Outcome == boardpb.Outcome_OUTCOME_OK {
-			// Each goroutine works on its own copy of c.
-			one := *c
-			if grants[n], err = one.accept(ctx, claims[n]); leaseLost(err) { // a retry, and the lease has ended since the first try
-				claims[n], err = refusalOf(err), nil
-			}
-		}
-		return err
-	})
-	got.Grants = slices.Concat(grants...)
-	if len(claims) > 0 {
-		err = cmp.Or(err, ctx.Err())
-	}
-	if i := slices.IndexFunc(claims, func(res *boardpb.Result) bool { return res.Outcome != boardpb.Outcome_OUTCOME_OK }); i >= 0 {
-		got.Missing = claims[i]
-	}
-	return got, err
+	return got
 }
 
 // giveBackAll releases grants that nobody was told of. If that fails, the leases run out.
@@ -297,6 +278,14 @@ func sideBySide(n int, call func(i int) error) error {
 		calls.Go(func() error { return call(i) })
 	}
 	return calls.Wait()
+}
+
+// FinalRefusal returns the refusal in err if asking again would not change it, and otherwise nil.
+func FinalRefusal(err error) *boardpb.Result {
+	if !final(err) {
+		return nil
+	}
+	return refusalOf(err)
 }
 
 // final reports whether err is a refusal that asking again would not change.

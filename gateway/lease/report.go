@@ -42,6 +42,35 @@ func SendReports(ctx context.Context, b *client.Board, reports []Report) (result
 	return results, res.Field == boardpb.FieldLogsOff, nil
 }
 
+// SendReportsApart is SendReports for reports that need not fit into one command, and of which several may name the same lease.
+func SendReportsApart(ctx context.Context, b *client.Board, reports []Report) (results []*boardpb.Result, logsOff bool, err error) {
+	for len(reports) > 0 {
+		n := fitInOneCommand(reports)
+		some, off, err := SendReports(ctx, b, reports[:n])
+		if refusal := FinalRefusal(err); refusal != nil {
+			some = slices.Repeat([]*boardpb.Result{refusal}, n)
+		} else if err != nil {
+			return nil, false, err
+		}
+		results, logsOff, reports = append(results, some...), off, reports[n:]
+	}
+	return results, logsOff, nil
+}
+
+// fitInOneCommand counts the first reports that can go together, which is at least one.
+func fitInOneCommand(reports []Report) int {
+	size, seen := 0, map[Handle]bool{}
+	for i, r := range reports {
+		id := Handle{Key: r.News.Key, Generation: r.News.Generation}
+		size += outputBytes(r.News) + len(r.Log)
+		if i > 0 && (seen[id] || size > boardpb.MaxReportBytes) {
+			return i
+		}
+		seen[id] = true
+	}
+	return len(reports)
+}
+
 // LastReports prepares the reports that travel with the command that ends their leases (see
 // caller.WithReport). If one command cannot carry them all, it sends the first ones ahead.
 func LastReports(ctx context.Context, b *client.Board, reports []Report) (*boardpb.Report, error) {

@@ -368,6 +368,21 @@ export type EndedClaim = {
   path?: string;
 };
 
+export type EndedQueue = {
+  rev: number;
+  counts: Counts;
+  stuck: number;
+  parked: Claim[];
+  feeders?: Feeders;
+  for_others?: number;
+  open?: boolean;
+  owed?: number;
+  rules?: Rule[];
+  stranded?: Stranded;
+  sums?: Record<string, number>;
+  withdrawn?: Withdrawn;
+};
+
 export type Entry = {
   key: string;
   version: number;
@@ -1069,6 +1084,12 @@ export type Node = {
   volume_copies?: number;
 };
 
+export type Notice = {
+  subject: string;
+  text: string;
+  quiet_ms: number;
+};
+
 export type Observation = {
   outcome: string;
   text: string;
@@ -1628,6 +1649,41 @@ export type Stranded = {
   key?: string;
 };
 
+export type StuckAdvice = {
+  message: string;
+  hint: string;
+};
+
+export type SyncGrant = Result & {
+  loop: string;
+  lease: string;
+  attempt: number;
+  if_overdue?: string;
+  input?: unknown;
+  input_gone?: boolean;
+  no_steps?: boolean;
+  renew?: Renew;
+  steps?: JobStep[];
+  value_is_input?: boolean;
+};
+
+export type SyncNoMore = Result & {
+  add_namespace?: unknown;
+  lease?: string;
+  next_step?: string;
+  status?: number;
+};
+
+export type SyncOutcome = Result & {
+  claims?: SyncGrant[];
+  lease?: string;
+  logs_off?: boolean;
+  next_step?: string;
+  no_more?: SyncNoMore;
+  outlook?: string;
+  status?: number;
+};
+
 export type Thread = {
   root: number;
   author: string;
@@ -1849,6 +1905,16 @@ export type Worker = {
   last_error?: WorkerError;
   last_seen?: string;
   processes?: ProcessRow[];
+};
+
+export type WorkerAdvice = {
+  ask_again_ms?: number;
+  max_attempts?: number;
+  pattern?: string;
+  queue?: EndedQueue;
+  stuck?: StuckAdvice;
+  ttl_ms?: number;
+  verdict?: string;
 };
 
 export type WorkerError = {
@@ -2802,6 +2868,21 @@ export interface Answers {
     key: string;
     steps: JobStep[];
     next?: string;
+  };
+  /** POST /v1/boards/{board}/sync */
+  sync: {
+    outcome: string;
+    rev: number;
+    parts: SyncOutcome[];
+    ask_again_ms?: number;
+    max_attempts?: number;
+    notices?: Notice[];
+    pattern?: string;
+    queue?: EndedQueue;
+    renew?: Renew;
+    stuck?: StuckAdvice;
+    ttl_ms?: number;
+    verdict?: string;
   };
   /** GET /v1/boards/{board}/tools */
   listTools: {
