@@ -28,10 +28,9 @@ import { beginCalls, forgetCalls } from "./job-posts.js";
 import type { Journal } from "./journal.js";
 import { Encoded, encode, encoding } from "./json.js";
 import { KeptOutput } from "./kept.js";
-import type { Lease } from "./lease.js";
+import type { JobLease } from "./lease.js";
 import { withHidden } from "./listing.js";
 import { removeTree } from "./remove-tree.js";
-import { outlook, pauseAfter } from "./retrying.js";
 import { BEST_EFFORT, type Call } from "./session.js";
 import { Steps } from "./steps.js";
 import { now, pause } from "./time.js";
@@ -70,6 +69,8 @@ type Setback = {
 /** A slot runs one job at a time, and a worker has as many slots as its concurrency. */
 export type Slot = {
   number: number;
+  /** How many items it claims at once. */
+  size: number;
   /** The name under which the slot has opened its loop. */
   nonce: string;
   /**
@@ -81,11 +82,8 @@ export type Slot = {
   overdue?: string;
 };
 
-/** The answer to a claim, and when the claim was sent. The lease cannot have begun before that. */
-export type Granted = { grant: Answer; askedAt: number };
-
-/** The board grants an item with files only if the claim has the header raftboard-attachments, which promises to fetch them. */
-export const CLAIM_HEADERS = { "raftboard-attachments": "true", "raftboard-lean-grants": "true" };
+/** The grants of a claim, and when the claim was sent. Their leases cannot have begun before that. */
+export type Granted = { grants: Answer[]; askedAt: number };
 
 /** Makes the client that is bound to an attempt. */
 export type BoardOf = (attempt: Attempt) => Board;
@@ -138,7 +136,7 @@ export class Attempt {
   #board: Board | undefined;
 
   constructor(
-    readonly lease: Lease,
+    readonly lease: JobLease,
     private readonly journal: Journal,
     readonly slot: Slot,
     private readonly options: WorkOptions,
@@ -201,8 +199,8 @@ export class Attempt {
     return answer;
   }
 
-  /** `nextClaim` gives the claim for the next item, which is sent in the same request as the completion. */
-  async run(fn: (job: Job<never>) => unknown, nextClaim: () => Answer): Promise<Ending> {
+  /** `claimsNext` tells whether the completion is to claim the next item. */
+  async run(fn: (job: Job<never>) => unknown, claimsNext: () => boolean): Promise<Ending> {
     const { lease } = this;
     this.#beganRev = lease.session.rev;
     beginCalls(this);
@@ -216,7 +214,7 @@ export class Attempt {
       this.#steps.mustRead = true; // A step that begins after the job has returned must ask the board, because the lease may be over.
       const encoded = this.#acceptResult(result);
       await this.#refuseLateCalls();
-      await this.#deliver(encoded, nextClaim);
+      await this.#deliver(encoded, claimsNext);
       if (lease.grant.previous?.length) await this.#removeKept();
       return "done";
     } catch (error) {
@@ -228,7 +226,8 @@ export class Attempt {
       if (!isSuspended) return await this.#settle(endingByWait ?? this.#steps.explain(error));
       // The item is no longer this attempt's to fail, so an error of the job itself would otherwise go unseen.
       const isOwnError = !endingByWait && !lease.loss;
-      if (isOwnError) this.#steps.warnOnce(`the item waits, although its job has meanwhile ended with ${this.journal.line(String(error))}`);
+      if (isOwnError)
+        this.#steps.warnOnce(`the item waits, although its job has meanwhile ended with ${this.journal.mask.line(String(error))}`);
       return "waiting";
     }
   }
@@ -274,14 +273,15 @@ export class Attempt {
   }
 
   /** Completes the item. If the board cannot take the job's output, that is kept for a later attempt. */
-  async #deliver(result: Encoded, nextClaim: () => Answer): Promise<void> {
+  async #deliver(result: Encoded, claimsNext: () => boolean): Promise<void> {
     try {
       const attachments = this.#outputDir ? await this.#storeOutputs(this.#outputDir) : undefined;
       const askedAt = now();
-      const { claim } = await this.#end("complete", { result, attachments, ...nextClaim() }).catch((error) => {
+      const claim = claimsNext() ? { claim: 1, slot: this.slot.number } : undefined;
+      const { claims } = await this.#end("complete", { result, attachments }, claim).catch((error) => {
         throw this.lease.rejected(unstorable("the result", error));
       });
-      if (claim?.lease) this.next = { grant: claim, askedAt };
+      if (claims) this.next = { grants: claims, askedAt };
     } catch (error) {
       // A higher limit, more room or the end of an outage lets the board take the same output, so the job need not run again.
       const mayBeStoredLater = error instanceof Permanent || error instanceof StopWork || isTransient(error);
@@ -308,7 +308,7 @@ export class Attempt {
     try {
       const attachments = await this.#storeOutputs(kept.files);
       // This goes without the last report, after which the job could log nothing.
-      await lease.send("POST", "complete", { body: { result, attachments } }).catch((error) => {
+      await lease.sendPart({ complete: { result, attachments } }).catch((error) => {
         throw lease.rejected(unstorable("the result", error));
       });
     } catch (error) {
@@ -470,7 +470,7 @@ export class Attempt {
     const { loss, job, grant } = this.lease;
     const cause = loss ?? job.signal.reason ?? error;
     const hasOwnText = cause instanceof Error || typeof cause === "string"; // A job can throw any value.
-    const reason = this.journal.line(hasOwnText ? String(cause) : inspect(cause));
+    const reason = this.journal.mask.line(hasOwnText ? String(cause) : inspect(cause));
     return { error, cause, reason, warning: `attempt ${grant.attempt} at ${grant.key}: ${reason}` };
   }
 
@@ -500,7 +500,8 @@ export class Attempt {
     }
     // A job can complete its own item, as through a model's tool. That ends the lease, but nothing has gone wrong.
     const wasCompleted = error === loss && cause === "completed";
-    if (!wasCompleted) session.warn(warning + this.#outlookIfOverdue());
+    const outlook = cause === "time_limit" && grant.if_overdue ? `; ${grant.if_overdue}` : "";
+    if (!wasCompleted) session.warn(warning + outlook);
   }
 
   /** Gives the item back without using an attempt. The delay holds up the worker after PauseWorker, and otherwise the item. */
@@ -508,7 +509,7 @@ export class Attempt {
     const diskLimit = request instanceof NeedsOtherDisk ? request.limit : undefined;
     const delay =
       request instanceof PauseWorker ? { pause_worker_ms: request.delayMs } : { retry_after_ms: request.delayMs, disk_limit: diskLimit };
-    return this.#end("release", { ...delay, reason }, delay);
+    return this.#end("release", { ...delay, reason }, undefined, delay);
   }
 
   /** Says how an attempt counts if the board has not taken its failure or release. */
@@ -522,12 +523,6 @@ export class Attempt {
     return BY_CAUSE[lease.cause] ?? "lost";
   }
 
-  /** Says when an attempt that exceeded its time limit is repeated. The board ends such an attempt itself, so only a bound is known. */
-  #outlookIfOverdue(): string {
-    if (!this.options.retryForMs || this.lease.cause !== "time_limit") return "";
-    return `; it is tried again after at most ${pauseAfter(this.lease.grant.attempt) / 1000} s, unless it is now parked`;
-  }
-
   /** Classifies a failure that waiting does not cure, for the board. "check" means that the job's finished work was refused. */
   #kindOf(error: unknown): "crash" | "check" | undefined {
     // job.count has refused a cost, so the job has paid for something that no budget knows of. Every further try would do the same.
@@ -537,11 +532,7 @@ export class Attempt {
 
   /** Fails the attempt, and says what becomes of the item. */
   async #fail(error: unknown, reason: string): Promise<string> {
-    const { session, grant } = this.lease;
-    const { retryForMs, retryAfterMs = pauseAfter(grant.attempt), maxAttempts } = this.options;
-    const park = isPermanent(error);
-    const boardChoosesPause = Boolean(retryForMs);
-    const parkOrPause = park ? { park } : { retry_after_ms: boardChoosesPause ? undefined : retryAfterMs };
+    const parkOrPause = isPermanent(error) ? { park: true } : { retry_after_ms: this.options.retryAfterMs };
     const body = {
       ...parkOrPause,
       kind: this.#kindOf(error),
@@ -549,10 +540,8 @@ export class Attempt {
       failed_wait: failedWaitOf(error),
       reason,
     };
-    const answer = await this.#end("fail", body, { ...body, reason: "a hook rejected the reason; see the worker's log" });
-    // With retryForMs, an item goes on beyond maxAttempts until its pauses add up, so only the answer tells whether it is parked.
-    const wasLastAttempt = !boardChoosesPause && maxAttempts && grant.attempt >= maxAttempts;
-    return park || wasLastAttempt ? "it is parked" : outlook(session, answer, boardChoosesPause);
+    const withoutReason = { ...body, reason: "a hook rejected the reason; see the worker's log" };
+    return (await this.#end("fail", body, { attempt: this.lease.grant.attempt }, withoutReason)).outlook;
   }
 
   /** A job can fail while some of its steps still run, as under Promise.all. They are paid for, and only this lease can store them. */
@@ -567,12 +556,12 @@ export class Attempt {
 
   /**
    * Completes, fails or releases the item. The last report goes in the same request, so it costs no commit of its own.
-   * `withoutReason` is sent instead if a hook refuses the reason in `body`.
+   * `more` has further members of the part. `withoutReason` is sent instead if a hook refuses the reason in `body`.
    */
-  async #end(route: string, body: Answer, withoutReason?: Answer): Promise<Answer> {
+  async #end(ending: "complete" | "fail" | "release", body: Answer, more?: Answer, withoutReason?: Answer): Promise<Answer> {
     const report = this.journal.lastReport();
     try {
-      const answer = await this.lease.send("POST", route, { body: { ...body, report: report?.json }, headers: CLAIM_HEADERS });
+      const answer = await this.lease.sendPart({ [ending]: { ...body, report: report?.json }, ...more });
       if (answer.message && body.pause_worker_ms) this.lease.session.warnSeldom("pause", answer.message);
       report?.delivered();
       return answer;
@@ -580,7 +569,7 @@ export class Attempt {
       const isFromHook = hasCode(error, "forbidden") && error.details.field === "hook";
       if (!withoutReason || !isFromHook) throw error;
       this.lease.session.warnSeldom("plain", `${this.lease.grant.key} goes back without its reason: ${error}`);
-      return this.#end(route, withoutReason);
+      return this.#end(ending, withoutReason, more);
     }
   }
 

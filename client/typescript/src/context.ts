@@ -21,7 +21,8 @@ export function inAttempt<Job>(attempt: Attempt, fn: (job: Job) => unknown, job:
 /** Runs the function of a step. */
 export async function inStep(lease: Lease, name: string, fn: (...args: never[]) => unknown, args: never[]): Promise<unknown> {
   const step = { lease, name };
-  const running = runningSteps.getOrInsertComputed(lease, () => new Set()).add(step);
+  const running = (runningSteps.get(lease) ?? new Set()).add(step);
+  runningSteps.set(lease, running);
   try {
     return await currentStep.run(step, fn, ...args);
   } finally {

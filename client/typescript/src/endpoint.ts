@@ -21,6 +21,8 @@ export interface Exchange {
   signal?: AbortSignal;
   /** The wait for the answer keeps no process alive, and sends no probes. */
   inBackground?: boolean;
+  /** Is called when a long answer begins to arrive. The function that it returns is called when the exchange is over. */
+  whileArriving?: () => () => void;
   /** The endpoint sets this once the request may have reached the node. */
   sent?: boolean;
 }
@@ -34,6 +36,7 @@ export class WrongServer extends Error {}
 export class Silence extends Error {}
 
 const MAX_UNVERIFIED_BYTES = 1 << 20;
+const LONG_ANSWER_BYTES = 16 << 10;
 /**
  * How many timeouts the watchdog ignores because the event loop was blocked. Between two blocked spells, a request gets one iteration
  * of the event loop. Even a request on a new TLS connection needs fewer iterations than this.
@@ -170,8 +173,10 @@ export class Endpoint {
       if (!request.reusedSocket) socket.once("close", this.#forgetCluster);
     });
 
+    let onEnd: (() => void) | undefined;
     const finish = () => {
       over = true;
+      onEnd?.();
       clearInterval(watchdog);
       signal?.removeEventListener("abort", abort);
     };
@@ -184,6 +189,7 @@ export class Endpoint {
         reject(!exchange.sent && isTlsFailure(error) ? new WrongServer(error.message) : error);
       });
       request.on("response", (response) => {
+        if (!(Number(response.headers["content-length"]) < LONG_ANSWER_BYTES)) onEnd = exchange.whileArriving?.();
         const chunks: Buffer[] = [];
         response.on("error", reject).on("data", (chunk: Buffer) => {
           chunks.push(chunk);

@@ -135,7 +135,11 @@ export function isLeaseLost(error: unknown): error is RaftboardError {
   return hasCode(error, "lease_expired", "stale_lease", "no_lease", "not_holder");
 }
 
+export function isRateLimit(error: unknown): boolean {
+  return error instanceof RaftboardError && error.details.status === 429;
+}
+
 /** Whether the same call may succeed later. */
 export function isTransient(error: unknown): boolean {
-  return hasCode(error, "unavailable", "store_unavailable") || (error instanceof RaftboardError && error.details.status === 429);
+  return hasCode(error, "unavailable", "store_unavailable") || isRateLimit(error);
 }

@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { setting } from "./access.js";
 import { failedWaitOf, Permanent, Suspended } from "./errors.js";
-import { Journal, Reporter } from "./journal.js";
+import { Mask } from "./journal.js";
 import { Lease } from "./lease.js";
 import type { Session } from "./session.js";
 import { markPermanent } from "./uncaught.js";
@@ -74,7 +74,7 @@ async function parkAndExit(lease: Lease, error: Permanent): Promise<never> {
   console.error(String(error));
   // A job that runs a batch has no single lease to fail. Its worker fails the items, with the last line of output as the reason.
   if (!grant.lease) process.exit(1);
-  const reason = new Journal(grant.lease, new Reporter(session)).line(String(error));
+  const reason = new Mask(session).line(String(error));
   const body = { park: true, reason, failed_wait: failedWaitOf(error) };
   await lease.send("POST", "fail", { body }).catch((cause) => session.warn(`the item was not parked: ${cause}`));
   process.exit(1);

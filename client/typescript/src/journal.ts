@@ -1,9 +1,10 @@
 // A Journal collects the log, the progress and the counts of one attempt, and a worker's Reporter sends them to the board as reports.
 // A report gives output with its offset and counts as totals, so sending one twice does no harm.
 import { inspect } from "node:util";
-import { isTransient } from "./errors.js";
+import { hasCode, isTransient } from "./errors.js";
 import { masked, secretsIn } from "./masking.js";
-import { BEST_EFFORT, type Call, type Session } from "./session.js";
+import type { Session } from "./session.js";
+import type { Sync } from "./sync.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
 
@@ -12,13 +13,31 @@ const LINE_BYTES = 512;
 const REQUEST_BYTES = 512 << 10;
 const MAX_COUNT_NAMES = 16;
 const LAST_COUNTS_MS = 60_000;
+const NO_BYTES: Buffer = Buffer.alloc(0);
 const EXAMPLE = 'as in job.count("usd", 0.02)';
+
+/** Keeps the secrets of the environment, and the client's token, out of an attempt's text. */
+export class Mask {
+  #secrets: string[] | undefined;
+
+  constructor(private readonly session: Session) {}
+
+  bytes(text: string): Buffer {
+    this.#secrets ??= secretsIn(process.env);
+    return Buffer.from(masked(text, [...this.#secrets, this.session.access.token ?? ""]));
+  }
+
+  /** Returns a short text without secrets. It masks before it cuts, or the start of a secret would stay. */
+  line(text: string): string {
+    return new TextDecoder().decode(this.bytes(text).subarray(0, LINE_BYTES), { stream: true });
+  }
+}
 
 export class Journal {
   readonly counts = new Map<string, number>();
-  unsent = Buffer.alloc(0);
+  unsent = NO_BYTES;
   hasRefusedCount = false;
-  #secrets: string[] | undefined;
+  readonly mask: Mask;
   #progress: string | undefined;
   #printed = 0; // The bytes of the whole log so far. `unsent` is the end of that log.
   #printedAt = 0;
@@ -30,20 +49,12 @@ export class Journal {
   constructor(
     readonly lease: string,
     readonly reporter: Reporter,
-  ) {}
-
-  #masked(text: string): Buffer {
-    this.#secrets ??= secretsIn(process.env);
-    return Buffer.from(masked(text, [...this.#secrets, this.reporter.session.access.token ?? ""]));
-  }
-
-  /** Returns a short text without secrets. It masks before it cuts, or the start of a secret would stay. */
-  line(text: string): string {
-    return new TextDecoder().decode(this.#masked(text).subarray(0, LINE_BYTES), { stream: true });
+  ) {
+    this.mask = new Mask(reporter.sync.session);
   }
 
   log(text: string): void {
-    const data = this.#masked(`${text}\n`);
+    const data = this.mask.bytes(`${text}\n`);
     this.unsent = Buffer.concat([this.unsent, data.subarray(-TAIL_BYTES)]).subarray(-TAIL_BYTES);
     this.#printed += data.length;
     this.#printedAt = now();
@@ -51,7 +62,7 @@ export class Journal {
   }
 
   progress(state: unknown): void {
-    this.#progress = this.line(typeof state === "string" ? state : inspect(state, { breakLength: Infinity, compact: true }));
+    this.#progress = this.mask.line(typeof state === "string" ? state : inspect(state, { breakLength: Infinity, compact: true }));
     this.#changed();
   }
 
@@ -128,41 +139,51 @@ export class Journal {
   }
 }
 
-/** Sends the journals of all a worker's attempts in one bounded request. */
+/** Sends the journals of a worker's attempts, a bounded number at a time. */
 export class Reporter {
   /** The journals with unsent changes. The one that has waited longest comes first. */
   readonly due = new Set<Journal>();
 
-  constructor(readonly session: Session) {}
+  constructor(readonly sync: Sync) {}
 
-  /** Returns false if an outage has kept the reports from the board. */
-  async send(call: Call): Promise<boolean> {
+  /** Returns when the reports have been sent, or when the signal aborts. */
+  async sendDue(signal: AbortSignal): Promise<void> {
+    if (!this.due.size) return;
+    const { promise: aborted, resolve } = Promise.withResolvers();
+    signal.addEventListener("abort", resolve);
+    await Promise.race([this.#send((part) => this.sync.send(part, () => false)), aborted]);
+    signal.removeEventListener("abort", resolve);
+  }
+
+  /** Returns false if an outage has kept a report from the board. */
+  async #send(send: (part: Answer) => Promise<Answer>): Promise<boolean> {
     let room = REQUEST_BYTES;
     const journals = [...this.due].filter((journal) => {
       room -= journal.unsent.length + LINE_BYTES;
       return room > 0;
     });
-    if (!journals.length) return true;
-    const reports = journals.map((journal) => ({ lease: journal.lease, ...journal.report() }));
-    const refused = (cause: unknown) => this.session.warnSeldom("report", `the board did not take the log or counts of a job: ${cause}`);
-    try {
-      const body = { reports: reports.map(({ lease, json }) => ({ lease, ...json })) };
-      const { results } = await this.session.send("POST", "claims/report", { ...call, body, idempotencyKey: "" });
-      for (const row of results) if (row.code && row.code !== "not_found") refused(row.message); // A purged item needs no log.
-    } catch (error) {
-      if (isTransient(error) || call.signal?.aborted) return false;
-      refused(error);
-    }
-    for (const report of reports) report.delivered();
-    return true;
+    const sendOne = async (journal: Journal) => {
+      const { json, delivered } = journal.report();
+      try {
+        await send({ lease: journal.lease, report: json });
+      } catch (error) {
+        if (isTransient(error)) return false;
+        const isPurged = hasCode(error, "not_found"); // Such an item needs no log.
+        if (!isPurged) this.sync.session.warnSeldom("report", `the board did not take the log or counts of a job: ${error}`);
+      }
+      delivered();
+      return true;
+    };
+    return (await Promise.all(journals.map(sendOne))).every(Boolean);
   }
 
   /** Sends what is left when the worker ends. In an outage it tries longer for counts than for logs, because queue budgets need them. */
   async flush(mayWait: () => boolean): Promise<void> {
     const deadline = now() + ([...this.due].some((journal) => journal.counts.size) ? LAST_COUNTS_MS : 0);
+    const persists = () => now() < deadline && mayWait();
     while (this.due.size) {
-      if (await this.send({ ...BEST_EFFORT, persists: () => now() < deadline && mayWait() })) continue;
-      return this.session.warn("the last logs and counts of some attempts have not reached the board, so its sums may lack them");
+      if (await this.#send((part) => this.sync.send(part, persists))) continue;
+      return this.sync.session.warn("the last logs and counts of some attempts have not reached the board, so its sums may lack them");
     }
   }
 }

@@ -1,7 +1,8 @@
 // One lease on an item or on paths, which is renewed until it ends.
 import { setMaxListeners } from "node:events";
-import { failure, hasCode, isLeaseLost, isTransient, type RaftboardError, StopWork } from "./errors.js";
+import { failure, hasCode, isLeaseLost, isRateLimit, isTransient, type RaftboardError, StopWork } from "./errors.js";
 import { BEST_EFFORT, type Call, type Session } from "./session.js";
+import type { Sync } from "./sync.js";
 import { backoff, now, pause, Semaphore } from "./time.js";
 import type { Answer } from "./types.js";
 
@@ -26,6 +27,7 @@ export class Lease {
   #renewing: AbortController | undefined;
   #expiresAt = 0;
   #over = false;
+  #sending = 0;
 
   /**
    * `draining` aborts when the worker begins to stop.
@@ -106,7 +108,7 @@ export class Lease {
   }
 
   get sending(): boolean {
-    return this.#inFlight.free < MAX_IN_FLIGHT;
+    return this.#sending > 0;
   }
 
   lose(error: RaftboardError): void {
@@ -123,37 +125,76 @@ export class Lease {
     this.#renewing?.abort();
   }
 
-  /**
-   * Calls a route of this claim. It outlasts an outage and a full board, because giving up would throw paid work away.
-   * A worker that is stopping tries only for the length of the lease.
-   */
+  /** Calls a route of this claim. */
   send(method: string, route: string, call: Call): Promise<Answer> {
-    return this.#inFlight.take(() => this.#sendPersistently(method, `claims/${this.grant.lease}/${route}`, call, now()));
+    return this.#inFlight.take(() => this.#call(method, `claims/${this.grant.lease}/${route}`, call));
   }
 
   /** Sends a piece of the job's output, and outlasts an outage of the attachment store too. */
   async upload(call: Call): Promise<Answer> {
     if (this.loss) throw this.loss;
-    return this.#sendPersistently("POST", "uploads", call, now());
+    return this.#call("POST", "uploads", call);
   }
 
-  async #sendPersistently(method: string, path: string, call: Call, began: number): Promise<Answer> {
+  #call(method: string, path: string, call: Call): Promise<Answer> {
+    return this.persistently((persists) =>
+      this.session.send(method, path, this.gaveUp ? { ...BEST_EFFORT, ...call } : { persists, ...call }),
+    );
+  }
+
+  /**
+   * Outlasts an outage and a full board, because giving up would throw paid work away.
+   * A worker that is stopping tries only for the length of the lease.
+   */
+  protected async persistently(send: (persists: () => boolean) => Promise<Answer>): Promise<Answer> {
+    const began = now();
     const hasTime = () => !this.draining.aborted || now() < began + this.grant.ttl_ms;
     const persists = () => !this.loss && !this.gaveUp && hasTime();
-    for (let failures = 0; ; failures++) {
-      try {
-        return await this.session.send(method, path, this.gaveUp ? { ...BEST_EFFORT, ...call } : { persists, ...call });
-      } catch (error) {
-        if (isLeaseLost(error) && error !== this.job.signal.reason) this.lose(error);
-        this.gaveUp ||= !persists();
-        if (!hasCode(error, "limit_board_bytes", "limit_attachments", "store_unavailable") || !persists()) throw error;
-        // The board or the attachment store has no room, or the store is down. An outage of the store is always waited out.
-        const storeIsDown = error.code === "store_unavailable" && !["no_store", "full"].includes(error.details.field);
-        if (!this.waitsForRoom && !storeIsDown) throw new StopWork(error.details);
-        const awaited = error.code === "store_unavailable" ? "the attachment store" : "room";
-        this.session.warnSeldom("room", `${this.grant.key} waits for ${awaited}: ${error.message}`);
-        await pause(backoff(failures));
+    this.#sending++;
+    try {
+      for (let failures = 0; ; failures++) {
+        try {
+          return await send(persists);
+        } catch (error) {
+          this.#throwUnlessPassing(error, persists);
+          await pause(backoff(failures));
+        }
       }
+    } finally {
+      this.#sending--;
     }
+  }
+
+  #throwUnlessPassing(error: unknown, persists: () => boolean): void {
+    if (isLeaseLost(error) && error !== this.job.signal.reason) this.lose(error);
+    this.gaveUp ||= !persists();
+    if (this.gaveUp) throw error;
+    if (isRateLimit(error)) return; // Of one part, whose request has been answered.
+    if (!hasCode(error, "limit_board_bytes", "limit_attachments", "store_unavailable")) throw error;
+    // The board or the attachment store has no room, or the store is down. An outage of the store is always waited out.
+    const storeIsDown = error.code === "store_unavailable" && !["no_store", "full"].includes(error.details.field);
+    if (!this.waitsForRoom && !storeIsDown) throw new StopWork(error.details);
+    const awaited = error.code === "store_unavailable" ? "the attachment store" : "room";
+    this.session.warnSeldom("room", `${this.grant.key} waits for ${awaited}: ${error.message}`);
+  }
+}
+
+/** The lease of a worker's job, whose ending and steps travel together with those of the worker's other jobs. */
+export class JobLease extends Lease {
+  constructor(
+    private readonly sync: Sync,
+    grant: Answer,
+    draining: AbortSignal,
+    waitsForRoom: boolean,
+    threadRenewedAt: () => number,
+  ) {
+    super(sync.session, grant, draining, waitsForRoom, threadRenewedAt);
+  }
+
+  /** Once the lease has given up, a part goes alone, because a request that waits out an outage would hold it up. */
+  sendPart(members: Answer): Promise<Answer> {
+    const { lease, loop } = this.grant;
+    const part = { lease, ...members };
+    return this.persistently((persists) => (this.gaveUp ? this.sync.sendAlone(part) : this.sync.send(part, persists, loop)));
   }
 }

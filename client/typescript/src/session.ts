@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { Access, setting } from "./access.js";
 import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
-import { failure, hasCode, RaftboardError } from "./errors.js";
+import { failure, hasCode, isRateLimit, RaftboardError } from "./errors.js";
 import { mayBeFromOlderNode, withCommandsForRoom, withDeclaration, withHint, withPatternCall } from "./hints.js";
 import { decode, encode } from "./json.js";
 import { Members } from "./members.js";
@@ -21,8 +21,8 @@ const QUIET_MS = 10_000;
 const MAX_BODY_BYTES = 4 << 20;
 const MAX_IN_FLIGHT = 64;
 const SLOWEST_BYTES_PER_MS = 20;
-const TOO_MANY_REQUESTS = 429;
 const NEEDS_NEWER_NODES = "this client needs nodes of 0.6.0 or later: check their versions with `raftboard status`, and upgrade them";
+const WORKER_NEEDS = "this worker needs nodes of 0.7.0 or later: upgrade the nodes first, and the workers last";
 /** After these refusals, another node may do better. */
 const WORTH_ANOTHER_NODE = ["unavailable", "read_timeout", "slow_reader"];
 /** A node gives these refusals without looking up the idempotency key, so they do not show whether an earlier try was applied. */
@@ -41,6 +41,8 @@ export interface Call extends RequestOptions {
   forModel?: boolean;
   /** The user has chosen the route and its fields. */
   isAnyRoute?: boolean;
+  /** As in Exchange. */
+  whileArriving?: () => () => void;
 }
 
 export type Send = (method: string, path: string, call: Call) => Promise<Answer>;
@@ -197,12 +199,17 @@ export class Session {
     try {
       return await (call.waitMs || call.urgentMs || call.persists ? run() : this.#inFlight.take(run));
     } catch (error) {
-      if (!call.isAnyRoute && mayBeFromOlderNode(error)) throw withHint(error, NEEDS_NEWER_NODES);
+      if (!call.isAnyRoute && mayBeFromOlderNode(error)) throw withHint(error, path === "sync" ? WORKER_NEEDS : NEEDS_NEWER_NODES);
       if (hasCode(error, "bad_key")) throw withPatternCall(error, method, path);
       if (path.startsWith("/")) throw error; // The hints below name this client's board, and such a path may be about another.
-      if (hasCode(error, "limit_board_bytes", "limit_attachments")) throw withCommandsForRoom(error, this.board);
-      throw hasCode(error, "undeclared_namespace") ? withDeclaration(error) : error;
+      throw this.explained(error);
     }
+  }
+
+  /** Gives a refusal of this client's board a hint that suits this package. */
+  explained(error: unknown): unknown {
+    if (hasCode(error, "limit_board_bytes", "limit_attachments")) return withCommandsForRoom(error, this.board);
+    return hasCode(error, "undeclared_namespace") ? withDeclaration(error) : error;
   }
 
   /** Tries the nodes in turn until one gives a final answer or the time is up. */
@@ -225,7 +232,7 @@ export class Session {
       const patienceMs = tries.patienceMs(leftMs);
       const headers = this.#headers(call, onBoard, waitMs + patienceMs * LEADER_WAIT_SHARE);
       headers["raftboard-known-members"] = endpoint.membersVersion;
-      const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs, signal };
+      const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs, signal, whileArriving: call.whileArriving };
 
       let cause: Error;
       try {
@@ -376,10 +383,6 @@ export class Session {
 function mayHaveRun(exchange: Exchange, cause: Error): boolean {
   if (cause instanceof RaftboardError) return cause.details.proposed === "unknown";
   return Boolean(exchange.sent) && !(cause instanceof WrongServer);
-}
-
-function isRateLimit(cause: Error): boolean {
-  return cause instanceof RaftboardError && cause.details.status === TOO_MANY_REQUESTS;
 }
 
 /** How long a node or a proxy has asked the client to wait, but at most `limitMs`. */

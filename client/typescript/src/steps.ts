@@ -8,7 +8,7 @@ import { type Member, restore, spell } from "./getters.js";
 import type { Journal } from "./journal.js";
 import { encoding } from "./json.js";
 import { KeptStep, type StepValue } from "./kept-step.js";
-import type { Lease } from "./lease.js";
+import type { JobLease } from "./lease.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
 
@@ -36,6 +36,19 @@ function nameOfMembers(name: string): string {
   return Buffer.byteLength(readable) <= MAX_NAME_BYTES ? readable : `__members__/${createHash("sha256").update(name).digest("hex")}`;
 }
 
+function resultIn(values: ReadonlyMap<string, unknown>, name: string): StepResult | undefined {
+  if (!values.has(name)) return undefined;
+  return { value: values.get(name), members: (values.get(nameOfMembers(name)) ?? []) as StepResult["members"] };
+}
+
+const NO_STEPS: ReadonlyMap<string, unknown> = new Map();
+
+/** The values of all steps that were stored before this attempt, by name. It is undefined if the grant had no room for them. */
+function stepsOf({ no_steps: hasNone, steps }: Answer): ReadonlyMap<string, unknown> | undefined {
+  if (hasNone) return NO_STEPS;
+  return steps && new Map(steps.map((step: Answer) => [step.name, step.value]));
+}
+
 export class Steps {
   running = 0;
   /**
@@ -47,15 +60,18 @@ export class Steps {
   readonly #uses = new Map<string, Use>();
   readonly #warned = new Set<string>();
   readonly #classes = new Map<Answer, string>();
+  readonly #granted: ReadonlyMap<string, unknown> | undefined;
   #closed = false;
   #stopped = false;
 
   /** `park` ends the attempt even if the job catches the error. */
   constructor(
-    private readonly lease: Lease,
+    private readonly lease: JobLease,
     private readonly journal: Journal,
     private readonly park: (reason: Permanent) => void,
-  ) {}
+  ) {
+    this.#granted = stepsOf(lease.grant);
+  }
 
   /** Lets running steps finish, but no other begin. */
   close(): void {
@@ -137,7 +153,7 @@ export class Steps {
   /** Returns the step's stored result, or runs the step and stores what it returns. */
   async #obtain(name: string, use: Use, fn: () => unknown): Promise<StepResult> {
     // This awaits even if there is nothing to look up, so that `fn` never runs before job.step has returned its promise.
-    const found = await (this.#isKnownNew(use) ? undefined : this.#lookUp(name));
+    const found = await this.#find(name, use);
     this.#checkOpen(name);
     if (found && !use.forgetting) {
       this.journal.log(`the step ${name} has run before, so its stored result is used`);
@@ -201,10 +217,12 @@ export class Steps {
     return storing;
   }
 
-  /** Whether the lookup can be skipped: the board cannot have this step yet, and has just confirmed the lease. */
-  #isKnownNew(use: Use): boolean {
-    const isNew = this.lease.grant.no_steps && !this.mustRead && use.calls === 1;
-    return isNew && this.lease.isLive && now() - this.#confirmedAt < CONFIRMED_MS;
+  /** The grant lists all stored steps, so most need no read. But one that is to run needs a lease that the board has just confirmed. */
+  #find(name: string, use: Use): StepResult | Promise<StepResult | undefined> | undefined {
+    const isGrantCurrent = this.#granted && !this.mustRead && use.calls === 1;
+    if (!isGrantCurrent || !this.lease.isLive) return this.#lookUp(name);
+    const isConfirmed = now() - this.#confirmedAt < CONFIRMED_MS;
+    return resultIn(this.#granted, name) ?? (isConfirmed ? undefined : this.#lookUp(name));
   }
 
   /** Reads a step's stored result. The read also shows that the lease still holds. */
@@ -217,9 +235,7 @@ export class Steps {
       for (const step of page.steps) values.set(step.name, step.value);
       after = page.next;
     } while (after);
-    return values.has(name)
-      ? { value: values.get(name), members: (values.get(nameOfMembers(name)) ?? []) as StepResult["members"] }
-      : undefined;
+    return resultIn(values, name);
   }
 
   /** Stores a step's value and its members. If the board finds them too large, "too_large" is stored in place of the members. */
@@ -228,9 +244,7 @@ export class Steps {
     if (members.length) steps.push({ name: nameOfMembers(name), value: members });
     try {
       // The job's counts go in the same commit, so that no crash keeps a result and loses its cost.
-      const answer = await this.journal.withUnsentTotals((totals) =>
-        this.lease.send("POST", "steps", { body: { steps, forget, ...totals } }),
-      );
+      const answer = await this.journal.withUnsentTotals((totals) => this.lease.sendPart({ steps: { steps, forget, ...totals } }));
       if (!answer.replayed) this.#confirmedAt = now();
       return { value: capture.value, members };
     } catch (error) {
@@ -242,6 +256,6 @@ export class Steps {
   async #forget(name: string, use: Use): Promise<void> {
     this.warnOnce(`several steps named ${name} run side by side, so none is stored and a later attempt runs them again: ${OWN_NAME}`);
     await use.storing;
-    await this.lease.send("POST", "steps", { body: { forget: [name, nameOfMembers(name)] } });
+    await this.lease.sendPart({ steps: { forget: [name, nameOfMembers(name)] } });
   }
 }

@@ -1,0 +1,148 @@
+// Sends what a worker's jobs have ready, such as results, failures and steps, in one request of the route sync. Each of these is a part.
+// A request goes at once, and what becomes ready meanwhile goes in the next. So a lone job never waits for company.
+import { hasCode, RaftboardError } from "./errors.js";
+import { encode } from "./json.js";
+import { BEST_EFFORT, type Call, type Session } from "./session.js";
+import type { Answer } from "./types.js";
+
+const MAX_PARTS = 256;
+/** The board takes so many endings, steps and claimed items in one request. */
+const MAX_OPERATIONS = 512;
+/** In UTF-8, so many characters stay below the megabyte to which many proxies limit a request. A longer part goes alone. */
+const MAX_LENGTH = 300_000;
+/** A full request cannot gain by waiting, so several of them may be on their way. */
+const MAX_IN_FLIGHT = 4;
+
+/** The board grants an item with files only if the claim has the header raftboard-attachments, which promises to fetch them. */
+export const CLAIM_HEADERS = { "raftboard-attachments": "true", "raftboard-lean-grants": "true" };
+
+type Part = {
+  text: string;
+  operations: number;
+  /** The loop for which the part claims items, if it does. */
+  loop: string | undefined;
+  persists: () => boolean;
+  resolve: (outcome: Answer) => void;
+  reject: (error: unknown) => void;
+};
+
+/** What a Sync needs of its worker. */
+export interface SyncHost {
+  /** The members that each request has beside its parts. */
+  members(): Answer;
+  /** Gets each answer before the parts get their outcomes. */
+  onAnswer(answer: Answer): void;
+  /** Keeps the leases of these loops alive until the returned function is called. */
+  keepAlive(loops: string[]): () => void;
+}
+
+export class Sync {
+  readonly #ready: Part[] = [];
+  #readyLength = 0;
+  #inFlight = 0;
+  #isScheduled = false;
+
+  constructor(
+    readonly session: Session,
+    private readonly host: SyncHost,
+  ) {}
+
+  /**
+   * Returns the part's outcome, or throws its refusal. In an outage, a request is repeated for as long as one of its parts persists.
+   * `loop` is the one for which the part claims.
+   */
+  send(part: Answer, persists: () => boolean, loop?: string): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const queued = partOf(part, persists, loop, resolve, reject);
+      this.#ready.push(queued);
+      this.#readyLength += queued.text.length;
+      this.#schedule();
+    });
+  }
+
+  /** Sends a part in a request of its own, which waits for no other. */
+  sendAlone(part: Answer, call: Call = BEST_EFFORT): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      const members = call.waitMs ? { wait_ms: call.waitMs } : undefined;
+      void this.#exchange([partOf(part, () => false, part.loop, resolve, reject)], call, members);
+    });
+  }
+
+  /** The request leaves once the jobs that can run now have run, since they often end in the same turn of the event loop. */
+  #schedule(): void {
+    if (this.#isScheduled || !this.#maySend()) return;
+    this.#isScheduled = true;
+    setImmediate(this.#flush);
+  }
+
+  #maySend(): boolean {
+    if (!this.#inFlight) return this.#ready.length > 0;
+    const isFull = this.#ready.length >= MAX_PARTS || this.#readyLength >= MAX_LENGTH;
+    return isFull && this.#inFlight < MAX_IN_FLIGHT;
+  }
+
+  readonly #flush = () => {
+    this.#isScheduled = false;
+    while (this.#maySend()) {
+      const parts = this.#takeRequest();
+      const persists = () => parts.some((part) => part.persists());
+      this.#inFlight++;
+      void this.#exchange(parts, persists() ? { persists } : BEST_EFFORT).then(() => {
+        this.#inFlight--;
+        this.#schedule();
+      });
+    }
+  };
+
+  #takeRequest(): Part[] {
+    let count = 0;
+    let length = 0;
+    let operations = 0;
+    for (const part of this.#ready) {
+      operations += part.operations;
+      const isOver = count === MAX_PARTS || operations > MAX_OPERATIONS || length + part.text.length > MAX_LENGTH;
+      if (count && isOver) break;
+      count++;
+      length += part.text.length;
+    }
+    this.#readyLength -= length;
+    return this.#ready.splice(0, count);
+  }
+
+  /** Settles every part, and so never throws. */
+  async #exchange(parts: Part[], call: Call, more?: Answer): Promise<void> {
+    try {
+      const members = encode({ ...this.host.members(), ...more, parts: [] }).slice(0, -2);
+      const body = Buffer.from(`${members}${parts.map((part) => part.text).join()}]}`);
+      // On a slow link, the new leases could run out while their inputs arrive.
+      const whileArriving = () => this.host.keepAlive(parts.flatMap((part) => part.loop ?? []));
+      const answer = await this.session.send("POST", "sync", { ...call, body, headers: CLAIM_HEADERS, whileArriving });
+      this.host.onAnswer(answer);
+      parts.forEach((part, index) => {
+        const outcome = answer.parts[index];
+        if (outcome.status) part.reject(this.refusal(outcome));
+        else part.resolve(outcome);
+      });
+    } catch (error) {
+      const mayFitAlone = parts.length > 1 && hasCode(error, "too_large");
+      if (mayFitAlone) await Promise.all(parts.map((part) => this.#exchange([part], { persists: part.persists })));
+      else for (const part of parts) part.reject(error);
+    }
+  }
+
+  /** The error that a call of its own would have thrown for this refusal. */
+  refusal(outcome: Answer): unknown {
+    return this.session.explained(new RaftboardError(outcome));
+  }
+}
+
+function partOf(
+  part: Answer,
+  persists: Part["persists"],
+  loop: string | undefined,
+  resolve: Part["resolve"],
+  reject: Part["reject"],
+): Part {
+  const claims = part.claim ?? 0;
+  return { text: encode(part, "body"), operations: 1 + claims, loop: claims ? loop : undefined, persists, resolve, reject };
+}
