@@ -36,7 +36,8 @@ function countAllDone(pattern: string, { counts, open, feeders, withdrawn }: Ans
 }
 
 async function awaitEnd(session: Session, pattern: string, waitMs: number, call: Call): Promise<Answer> {
-  const deadline = now() + waitMs;
+  const waitingSince = now();
+  const deadline = waitingSince + waitMs;
   for (let postedBefore = 0; ;) {
     const began = now();
     const queue = await countQueue(session, pattern, postedBefore, { ...call, persists: () => now() < deadline });
@@ -50,7 +51,9 @@ async function awaitEnd(session: Session, pattern: string, waitMs: number, call:
     }
     if (now() >= deadline) throw failure("timeout", `${pattern} has ${left || "yet to get its"} unfinished items`, "wait longer", queue);
     postedBefore = feeders?.posted_before ?? postedBefore;
-    await pause(Math.min(250 + 10 * (now() - began), 3000, deadline - now()), call.signal); // A long queue is costly to count.
+    const affordableMs = Math.min(250 + 10 * (now() - began), 3000); // A long queue is costly to count.
+    const promptMs = 10 + (now() - waitingSince) / 4; // Short work must not be made to look long.
+    await pause(Math.min(affordableMs, promptMs, deadline - now()), call.signal);
   }
 }
 

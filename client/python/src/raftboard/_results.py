@@ -20,6 +20,7 @@ from ._rules import Queue, count_again_in
 from ._triggers import TriggerWait
 
 SPOOL_BYTES = 16 << 20
+SHORTEST_PAUSE = 0.01  # The seconds between the first counts of a wait.
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -132,7 +133,8 @@ class ResultCalls(Client):
         return _removed(await self._send(get("results", pattern=pattern, limit=1)))
 
     async def _await_end(self, pattern: str, wait: float, triggers: TriggerWait) -> Queue:
-        deadline = now() + wait
+        waiting_since = now()
+        deadline = waiting_since + wait
         while True:
             began = now()
             try:
@@ -151,7 +153,9 @@ class ResultCalls(Client):
                         message += ", and " + queue.feeders["note"]
                     hint = "the queue is open, so wait longer or call finish_queue" if queue.open else "wait longer"
                     raise Error.make("timeout", message, hint, **queue.json)
-            await self._run(asyncio.sleep(min(count_again_in(now() - began), deadline - now())))
+            # A pause is at most a quarter of the wait so far, so that short work is not made to look long.
+            pause = min(count_again_in(now() - began), SHORTEST_PAUSE + (now() - waiting_since) / 4)
+            await self._run(asyncio.sleep(min(pause, deadline - now())))
         triggers.note_feeders(queue)
         if not any(queue.counts.values()):
             log.warning("no item matches %s, so there is nothing to wait for", pattern)
