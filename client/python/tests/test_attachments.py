@@ -147,6 +147,28 @@ def test_a_download_stays_in_its_directory_and_leaves_no_wrong_file(board, file,
     assert tree(tmp_path / "wrong") == {}
 
 
+def test_small_files_move_eight_at_a_time_also_after_a_failure(relay, file, tmp_path):
+    def answer_eight_together(request):
+        if b"/download?" in request or b"number " in request:
+            eight.wait()
+        return True
+
+    eight, board = threading.Barrier(8, timeout=20), relay.board
+    content = {f"{n:02}": b"number %d" % n for n in range(16)}
+    board.set("draft", 1, attach=[file("a", b"a"), file("b", b"b")])
+    sound, other = board.get("draft").attachments
+    with pytest.raises(raftboard.NotFound):
+        board.download([sound, replace(other, name="unknown")], tmp_path / "unknown")
+    with pytest.raises(raftboard.Error, match="'b' has arrived with another SHA-256"):
+        board.download([sound, replace(other, sha256="0" * 64)], tmp_path / "damaged")
+    assert tree(tmp_path / "damaged") == {"a": b"a"}
+
+    relay.on_answer = answer_eight_together
+    board.post("claims/many", 1, attach=[file(name, data) for name, data in content.items()])
+    assert [path.name for path in board.download("claims/many", tmp_path / "got")] == list(content)
+    assert tree(tmp_path / "got") == content and not eight.broken
+
+
 def test_pieces_shrink_on_a_thin_link_and_survive_lost_answers(relay, file, monkeypatch):
     monkeypatch.setattr(_transfer, "PIECE_TIME", 0.01)
     relay.rate, done = 4 * MIB, []
@@ -512,15 +534,28 @@ def test_mutate_keeps_programs_and_files_of_one_name(binary, tmp_path, file):
     }
 
 
-def test_items_that_share_a_file_move_it_once_and_cannot_spoil_it(relay, file):
+@pytest.mark.parametrize("count", [1, 5])
+def test_items_that_share_files_move_them_once_and_cannot_spoil_them(relay, file, count):
     def job(lease):
-        assert tree(lease.input_dir) == {"model": b"text"}
-        (lease.input_dir / "model").write_bytes(b"spoilt")
+        assert tree(lease.input_dir) == content
+        (lease.input_dir / "0").write_bytes(b"spoilt")
 
-    shared = relay.board.upload([file("model")])
+    content = {str(n): b"text %d" % n for n in range(count)}
+    shared = relay.board.upload([file(name, data) for name, data in content.items()])
     relay.board.post_all(Item(f"claims/{n}", n, attach=shared) for n in range(12))
     assert relay.board.work("claims/*", job, until_empty=True, max_attempts=1, concurrency=4).done == 12
-    assert b"".join(relay.requests.queue).count(b"/download?") == 1
+    assert b"".join(relay.requests.queue).count(b"/download?") == count
+
+
+def test_small_files_do_not_push_a_large_one_out_of_the_cache(relay, file, monkeypatch):
+    monkeypatch.setattr(_workspace, "MAX_CACHED_FILES", 8)
+    model = relay.board.upload([file("a-model", bytes(200 << 10))])
+    relay.board.post("claims/0", 0, attach=model)
+    relay.board.post("claims/1", 1, attach=[file(f"small-{n}", b"%d" % n) for n in range(12)])
+    relay.board.post("claims/2", 2, attach=model)
+    relay.board.work("claims/*", lambda lease: len(tree(lease.input_dir)), until_empty=True)
+    assert [row.result for row in relay.board.results("claims/*")] == [1, 12, 1]
+    assert sum(b"/download?" in request and b"a-model" in request for request in relay.requests.queue) == 1
 
 
 def test_the_thread_of_a_cancelled_copy_does_not_disturb_the_next_one(tmp_path):

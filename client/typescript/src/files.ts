@@ -6,10 +6,13 @@ import { dirname, join, resolve, sep } from "node:path";
 import { NameSet } from "./disk-names.js";
 import { failure, Permanent } from "./errors.js";
 import type { Session } from "./session.js";
+import { sideBySide } from "./side-by-side.js";
 import type { Attachment } from "./types.js";
 
 export const PIECE_BYTES = 4 << 20;
 export const STORE_WAIT_MS = 60_000;
+
+const sizeOf = (file: Attachment) => file.size;
 
 export async function fetchInputs(session: Session, item: string, directory: string, signal: AbortSignal): Promise<void> {
   const names = new NameSet(directory);
@@ -20,7 +23,7 @@ export async function fetchInputs(session: Session, item: string, directory: str
       if (withheld) throw failure("forbidden", `the files of ${prerequisite ?? item} are withheld`, "use a token whose keys include them");
       const below = prerequisite ? `needs/${prerequisite}/` : "";
       for (const file of attachments) await names.add(below + file.name);
-      for (const file of attachments) await download(session, ref, file, pathIn(directory, below + file.name), signal);
+      await sideBySide(attachments, sizeOf, (file) => download(session, ref, file, pathIn(directory, below + file.name), signal));
     }
     after = page.next;
   } while (after);
@@ -33,21 +36,21 @@ export async function fetchInputs(session: Session, item: string, directory: str
 export async function saveFiles(session: Session, ref: string, directory: string, signal?: AbortSignal): Promise<string[]> {
   const [row] = (await session.send("GET", "attachments", { query: { ref }, signal })).rows;
   const names = new NameSet(directory);
-  for (const file of row?.attachments ?? []) await names.add(file.name);
-  const paths: string[] = [];
-  for (const file of row?.attachments ?? []) {
+  const files: Attachment[] = row?.attachments ?? [];
+  for (const file of files) await names.add(file.name);
+  return sideBySide(files, sizeOf, async (file) => {
     const path = pathIn(directory, file.name);
-    paths.push(path);
-    if (await isSaved(resolve(directory), path, file)) continue;
+    if (await isSaved(resolve(directory), path, file)) return path;
     const unfinished = join(dirname(path), `.raftboard-${randomUUID()}`);
     try {
       await download(session, row.ref, file, unfinished, signal);
       await rename(unfinished, path);
-    } finally {
+    } catch (error) {
       await rm(unfinished, { force: true });
+      throw error;
     }
-  }
-  return paths;
+    return path;
+  });
 }
 
 /** Whether the path already holds this file. It throws if something else is in the file's way. */

@@ -7,6 +7,7 @@ import { failure, hasCode, Permanent } from "./errors.js";
 import { PIECE_BYTES, STORE_WAIT_MS } from "./files.js";
 import { isHidden, isLitter, refusalOfHidden } from "./hidden-files.js";
 import type { Call } from "./session.js";
+import { sideBySide } from "./side-by-side.js";
 import type { Answer, Attachment, HiddenOption } from "./types.js";
 
 const MAX_FILES = 1000;
@@ -97,10 +98,9 @@ class FileSearch {
   }
 }
 
-async function uploadAll(send: SendPiece, files: LocalFile[]): Promise<Attachment[]> {
-  const uploaded: Attachment[] = [];
-  for (const file of files) uploaded.push(await upload(send, file, STARTS));
-  return uploaded;
+function uploadAll(send: SendPiece, files: LocalFile[]): Promise<Attachment[]> {
+  const sizeOf = (file: LocalFile) => file.stats.size;
+  return sideBySide(files, sizeOf, (file) => upload(send, file, STARTS));
 }
 
 async function upload(send: SendPiece, file: LocalFile, startsLeft: number): Promise<Attachment> {

@@ -6,6 +6,7 @@ A job's files are fetched, and its outputs stored, so that trouble with the stor
 import asyncio
 import base64
 import errno
+import io
 import socket
 from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
@@ -36,7 +37,7 @@ from ._kept import KeptOutput, is_full, sizes_in
 from ._records import Attachment, Object, attachments_in, encode, given
 from ._request import Request, get, post
 from ._transfer import PIECE_TIME, Progress, Transfer, references
-from ._workspace import Patience
+from ._workspace import Cached, Patience
 
 
 class AttachmentCalls(Client):
@@ -111,7 +112,27 @@ class JobTransfer(Transfer):
         """Whether to keep trying after this error, however long it lasts."""
         return False
 
+    async def _fetch_group(self, files: list[Attachment]) -> dict[str, bytes]:
+        """Fetch only what the worker's cache lacks and no other job is fetching, and put it into the cache."""
+        if not (worker := self._hold.workspace.worker):
+            return await super()._fetch_group(files)
+        entries: dict[str, Cached] = {}
+        try:
+            for file in files:
+                if cached := worker.cache.take_if_new(file):
+                    entries[file.sha256] = cached
+            new = [file for file in files if file.sha256 in entries]
+            contents = await super()._fetch_group(new) if new else {}
+            for sha256 in contents.keys() & entries.keys():
+                await self._run.compute(entries[sha256].fill, io.BytesIO(contents[sha256]))
+            return contents
+        finally:
+            for cached in entries.values():
+                cached.busy = False
+
     async def _download(self, name: str, file: Attachment, opened: BinaryIO) -> None:
+        if file.sha256 in self._fetched:
+            return await super()._download(name, file, opened)
         worker = self._hold.workspace.worker
         cached = None
         while worker:  # Only a worker has a cache. Wait while another transfer uses this file's entry in it.

@@ -45,6 +45,7 @@ FIRST_TRY = 2.0  # The seconds that a try may go without progress. They double a
 # only for so many tries, so that a call whose transfer always breaks off still ends.
 MAX_EXCUSED_TRIES = 4
 MAX_IN_FLIGHT = 64
+SPARE_TRANSFERS = 7  # Each transfer may have one request under way. All of a client's transfers share so many more.
 MAX_BODY_BYTES = 4 << 20
 LANES_PER_REQUEST = 256
 AGENT_TTL_MS = 30 * 60_000  # As for the loop that a node opens for an agent.
@@ -90,6 +91,7 @@ class Session:
         self.window = Window()
         # How many bytes of a file one request moves. It goes by method, since a link may be slow in one direction only.
         self.piece_sizes: dict[str, int] = {}
+        self.spare_transfers = SPARE_TRANSFERS
         self._rev = 0  # The highest revision that an answer has shown.
         self._went_back: Object | None = None  # The error for all further calls, once the board has lost writes.
         self._has_loop = False  # A node has opened a loop, which is a session on the board, for this client's agent.

@@ -82,6 +82,18 @@ class FileCache:
             entry.busy = True
             return entry, False
 
+    def take_if_new(self, file: Attachment) -> Cached | None:
+        """Reserve the entry for a file that is neither cached nor being fetched, as one of many.
+
+        It leaves half of the entries alone. Otherwise many small files would push out the large ones.
+        """
+        with self._lock:
+            is_crowded = len(self._entries) - len(self._idle()) >= MAX_CACHED_FILES // 2
+            if file.sha256 in self._entries or is_crowded or not self._make_room(file.size):
+                return None
+            entry = self._entries[file.sha256] = Cached(file.size, busy=True)
+            return entry
+
     def _make_room(self, size: int) -> bool:
         used = sum(entry.size for entry in self._entries.values())
         limit = min(MAX_CACHED_BYTES, (shutil.disk_usage(tempfile.gettempdir()).free + used) // DISK_SHARE)
