@@ -54,6 +54,17 @@ func (w Written) Uncited(newest func(key string) uint64) string {
 		strings.Join(missing, ", "), w.Mend, cites)
 }
 
+// wordsNearRefs returns the words of those stretches between white space that can hold a ref. The expressions are too slow to be
+// run on all of a long text.
+func wordsNearRefs(text string) (words []string) {
+	for stretch := range strings.FieldsSeq(text) {
+		if strings.Contains(stretch, "@") || strings.Contains(stretch, "msg:") {
+			words = append(words, longWord.FindAllString(stretch, -1)...)
+		}
+	}
+	return words
+}
+
 // candidates lists the uncited words that have the shape of a ref. Plain names come last, since most of them are packages.
 func (w Written) candidates() []string {
 	known := map[string]bool{w.Own: true}
@@ -61,7 +72,7 @@ func (w Written) candidates() []string {
 		known[strings.TrimPrefix(cited, "kv:")] = true
 	}
 	var likely, plain []string
-	for _, word := range longWord.FindAllString(w.Text, -1) {
+	for _, word := range wordsNearRefs(w.Text) {
 		ref := strings.TrimPrefix(word, "kv:")
 		key, _, _ := strings.Cut(ref, "@")
 		if known[ref] || known[key] || !refShape.MatchString(ref) {

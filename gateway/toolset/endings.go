@@ -106,7 +106,8 @@ func showEndings(ctx context.Context, a *Agent, in claimsInput) (*client.Observa
 	if len(r.kinds) == 0 || in.After != "" {
 		return nil, badInput("since shows the items that have ended, so it takes no after, and no status but done, parked or cancelled")
 	}
-	_, now, err := r.b.Queue(ctx, in.awaited()[0], client.ReadOptions{})
+	// This read only gives the board's rev. A count of the queue would take time for each of its items.
+	_, now, err := r.b.List(ctx, in.awaited()[0], 1, "", client.ReadOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -187,9 +188,10 @@ func (r endingsReader) summary(ctx context.Context) (string, error) {
 // read returns the next page, which is empty only if nothing has ended after the cursor.
 func (r endingsReader) read(ctx context.Context, from endingsCursor) (page endings, err error) {
 	page = endings{next: from, more: true}
-	for err == nil && page.more && len(page.items) < pageRows {
+	// If most items have ended, a short list fills the page. Otherwise the further lists are long, to save round trips.
+	for limit := uint32(pageRows + 1); err == nil && page.more && len(page.items) < pageRows; limit = client.KeysPerRead {
 		if page.next.listing {
-			err = r.addListed(ctx, &page)
+			err = r.addListed(ctx, &page, limit)
 		} else {
 			err = r.addLater(ctx, &page)
 		}
@@ -197,9 +199,9 @@ func (r endingsReader) read(ctx context.Context, from endingsCursor) (page endin
 	return page, err
 }
 
-// addListed adds items that had ended at the first call.
-func (r endingsReader) addListed(ctx context.Context, page *endings) error {
-	items, next, err := r.itemsAfter(ctx, page.next.key)
+// addListed looks at up to limit items, and adds those that had ended at the first call.
+func (r endingsReader) addListed(ctx context.Context, page *endings, limit uint32) error {
+	items, next, err := r.itemsAfter(ctx, page.next.key, limit)
 	items = slices.DeleteFunc(items, func(item *wirepb.ItemResult) bool {
 		return !slices.ContainsFunc(r.kinds, func(kind boardpb.Kind) bool { return endingStatuses[kind] == item.Status })
 	})
@@ -223,12 +225,12 @@ func (r endingsReader) addListed(ctx context.Context, page *endings) error {
 	return err
 }
 
-func (r endingsReader) itemsAfter(ctx context.Context, key string) (items []*wirepb.ItemResult, next string, err error) {
+func (r endingsReader) itemsAfter(ctx context.Context, key string, limit uint32) (items []*wirepb.ItemResult, next string, err error) {
 	if len(r.in.Keys) > 0 {
 		_, items, err = keyOutcomes(ctx, r.b, claimsInput{Keys: r.in.Keys, After: key})
 		return items, "", err
 	}
-	page, _, err := r.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: r.in.Pattern, After: key, Unfinished: true, Limit: client.KeysPerRead}, client.ReadOptions{})
+	page, _, err := r.b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: r.in.Pattern, After: key, Unfinished: true, Limit: limit}, client.ReadOptions{})
 	return page.GetItems(), page.GetNext(), err
 }
 

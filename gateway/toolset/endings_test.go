@@ -40,6 +40,19 @@ func TestALeadWaitsForTheNextEnding(t *testing.T) {
 	}
 }
 
+func TestEndingsBehindManyUnfinishedItemsComeInTheFirstAnswer(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, ann, bob *model) {
+		op := &boardpb.Enqueue{}
+		for i := range 200 {
+			op.Items = append(op.Items, &boardpb.Item{Key: fmt.Sprintf("claims/%03d", i), Value: []byte("1")})
+		}
+		must(ann.Client.Board("").Enqueue(t.Context(), op))
+		ann.call("ok", ``, `bb_steer {"action":"cancel","keys":["claims/050","claims/051","claims/199"]}`)
+		bob.call("ok", `(?s)claims/050 cancelled.*claims/051 cancelled.*claims/199 cancelled.*For the next ending`, `bb_claims {"since":"start"}`)
+	})
+}
+
 func TestEachEndingComesOnceAcrossPagesAndCompaction(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {
