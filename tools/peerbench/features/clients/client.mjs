@@ -31,6 +31,7 @@ const tasks = {
     const added = await board.addTrigger(key, { on, post: prefix, existing: true });
     return Array.fromAsync(board.results(added.items, { waitMs: 60_000 }), (row) => row.result);
   },
+  send: async (board, { key, texts }) => void (await inTurn(texts, (text) => board.send(key, text))),
   async tools(board, { calls }) {
     const tools = await board.tools();
     return inTurn(calls, (call) => tools[call.name].execute(call.arguments));
