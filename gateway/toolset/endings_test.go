@@ -53,6 +53,19 @@ func TestEndingsBehindManyUnfinishedItemsComeInTheFirstAnswer(t *testing.T) {
 	})
 }
 
+func TestShortResultsComeWholeHoweverManyThereAre(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, ann, bob *model) {
+		for i := range 60 {
+			must(ann.Client.Board("").Signal(t.Context(), fmt.Sprintf("claims/%03d", i), fmt.Appendf(nil, `"%01000d end of %03d"`, 0, i)))
+		}
+		must(ann.Client.Board("").Signal(t.Context(), "claims/000-long", fmt.Appendf(nil, `"%02000d"`, 0)))
+		all := bob.call("ok", `(?s).*\(2000 bytes in all\).*For more.*`, `bb_claims {"since":"start"}`)
+		all += bob.pages(regexp.MustCompile(aCursor).FindStringSubmatch(all)[1], `bb_claims {"since":%q}`, `For more`+aCursor)
+		wantEachOnce(t, all, " end of %03d", 60)
+	})
+}
+
 func TestEachEndingComesOnceAcrossPagesAndCompaction(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, ann, bob *model) {

@@ -26,6 +26,8 @@ import (
 const (
 	// previewBytes is the least that an answer shows of each result or reason.
 	previewBytes = 200
+	// wholeBytes is the size up to which a result is never cut. The rest would cost the model a call, and about as many tokens again.
+	wholeBytes = 1 << 10
 	// recountEvery is the least time between two counts of a queue during a wait. Without it, each waiting
 	// agent would count a busy queue non-stop.
 	recountEvery = 50 * time.Millisecond
@@ -354,7 +356,11 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	if text == "" {
 		return line
 	}
-	return line + "\n" + indent(startOf(text, room))
+	isShortResult := item.Status == boardpb.ItemStatus_ITEM_STATUS_DONE && len(text) <= wholeBytes
+	if !isShortResult {
+		text = startOf(text, room)
+	}
+	return line + "\n" + indent(text)
 }
 
 func preview(text string) string { return startOf(text, previewBytes) }
