@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 )
@@ -30,7 +31,7 @@ func tableRow(r row, faces []string) string {
 }
 
 func millis(ms float64) string {
-	if ms < 10 {
+	if math.Round(ms) < 10 {
 		return fmt.Sprintf("%.1f", ms)
 	}
 	return fmt.Sprintf("%.0f", ms)

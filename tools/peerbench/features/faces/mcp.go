@@ -19,7 +19,7 @@ var (
 	restOfRead    = lazyregexp.New(`for the rest read \S+ from_byte (\d+)`)
 	keyOfRow      = lazyregexp.New(`(?m)^- (?:\S+Z )?(\S+)@\d+ by `)
 	restOfList    = lazyregexp.New(`list again with after "([^"]+)"`)
-	refOfResult   = lazyregexp.New(`(?m)^- \S+ done by .* result: (\S+@\d+)`)
+	resultOfRow   = lazyregexp.New(`(?m)^- \S+ done by .* result: (\S+@\d+).*\n  (.*)`)
 	restOfEndings = lazyregexp.New(`For more, call bb_claims .* since (\S+)`)
 	messageOfRow  = lazyregexp.New(`(?m)^- message \d+ from .*\n((?:  .*\n)+)`)
 )
@@ -152,21 +152,29 @@ func (f *mcpFace) post(_ context.Context, o Order) (any, error) {
 	})
 }
 
-// results reads each result by itself, because a long list shows only their beginnings.
 func (f *mcpFace) results(_ context.Context, o Order) (any, error) {
-	var refs []string
+	var rows [][]string
 	for since := "start"; ; {
 		text, err := f.call("bb_claims", object{"pattern": o.pattern(), "since": since})
 		if err != nil {
 			return nil, err
 		}
-		refs = append(refs, captures(refOfResult.FindAllStringSubmatch(text, -1))...)
+		rows = append(rows, resultOfRow.FindAllStringSubmatch(text, -1)...)
 		rest := restOfEndings.FindStringSubmatch(text)
 		if rest == nil {
-			return each(refs, f.read)
+			return each(rows, f.wholeResult)
 		}
 		since = rest[1]
 	}
+}
+
+// wholeResult reads the result of a row by itself if the row has only its beginning.
+func (f *mcpFace) wholeResult(row []string) (json.RawMessage, error) {
+	ref, shown := row[1], row[2]
+	if strings.HasSuffix(shown, " bytes in all)") {
+		return f.read(ref)
+	}
+	return json.RawMessage(shown), nil
 }
 
 func (f *mcpFace) send(_ context.Context, o Order) (any, error) {
