@@ -59,12 +59,14 @@ func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps [
 	ans, err := b.sendBatch(keys.next(ctx), steps, send)
 	// metRetry says that a claim which was sent alone has got an item that is past its first attempt.
 	metRetry := false
+	// Each step alone would need a key too. If one got a key that has just become free, a retry could run it again with the batch.
+	oneByOne := errors.Is(err, errOneByOne) && !errors.Is(err, ErrLimitKeys)
 	for i, step := range steps {
 		switch {
 		case err == nil:
 			results = append(results, ans.step(i).result)
 		// The batch has failed as a whole. In the cases below, the steps go one by one instead.
-		case !errors.Is(err, errOneByOne):
+		case !oneByOne:
 			results = append(results, resultOf(err))
 		// The previous step got an answer after which nothing more may be sent.
 		case i > 0 && unsent(results[i-1]) != nil:
@@ -107,6 +109,9 @@ func unsent(res *boardpb.Result) *boardpb.Result {
 	case boardpb.Code_CODE_UNAVAILABLE:
 		return unanswered(boardpb.Proposed_PROPOSED_NO, nil, "an earlier step got no answer: %s", res.Message).Result
 	case boardpb.Code_CODE_REQUEST_ID_REUSED, boardpb.Code_CODE_EXPIRED_REQUEST:
+		return res
+	// The board does not remember these refusals, so a retry would run the step after those that follow it.
+	case boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
 		return res
 	}
 	return nil
@@ -191,6 +196,7 @@ func (b *Board) judgeBatch(ans answer, err error, n int) error {
 	}
 	if errors.Is(err, ErrLimitKeys) {
 		b.keysShort.note()
+		return errors.Join(errOneByOne, err)
 	}
 	return errOneByOne
 }

@@ -25,7 +25,7 @@ func syncRoutes() group {
 }
 
 type syncInput struct {
-	Parts []syncPart `json:"parts" doc:"Up to 256. They run in this order, and each gets its own outcome, so one that is refused leaves the others standing."`
+	Parts []syncPart `json:"parts" doc:"Up to 256. Reports run first, and then the others in this order. Each gets its own outcome, so one that is refused leaves the others standing."`
 
 	Next     string `json:"next" doc:"The pattern from which the parts claim."`
 	TTL      *int64 `json:"ttl_ms" doc:"How long each new lease lives after each renewal. The default is the namespace's."`
@@ -37,7 +37,8 @@ type syncInput struct {
 }
 
 func (in *syncInput) claimTerms() lease.Request {
-	return lease.Request{Next: in.Next, TTLMs: in.TTL, MaxAttempts: in.Attempts, TimeLimitMs: in.Limit, WaitMs: in.Wait, RetriesAlone: true}
+	return lease.Request{Next: in.Next, TTLMs: in.TTL, MaxAttempts: in.Attempts, TimeLimitMs: in.Limit, WaitMs: in.Wait,
+		RetriesAlone: true, WaitsOnce: true}
 }
 
 func (in *syncInput) check(q *request) error {

@@ -85,13 +85,20 @@ func (p *syncPart) parse(q *request, in *syncInput) error {
 	case err != nil:
 		return err
 	case p.Report != nil:
-		news, err := q.parseReport("report.", h, p.Report)
-		p.news = &news
-		return err
+		return p.setNews(q.parseReport("report.", h, p.Report))
 	case p.Steps != nil:
 		return p.parseSteps(h)
 	}
 	return p.parseEnding(q, in, h)
+}
+
+// setNews refuses a log, because what that adds depends on when a copy of the request arrives.
+func (p *syncPart) setNews(news lease.Report, err error) error {
+	if news.Log != "" {
+		return badRequest("report.log", "send it in output, with its offset", "sync takes no log, because a repeated request would add it again")
+	}
+	p.news = &news
+	return err
 }
 
 func (p *syncPart) parseSteps(h lease.Handle) error {
@@ -129,9 +136,7 @@ func (p *syncPart) parseEnding(q *request, in *syncInput, h lease.Handle) (err e
 		}
 	}
 	if last != nil {
-		news, err := q.parseLastReport(h, last)
-		p.news = &news
-		return err
+		return p.setNews(q.parseLastReport(h, last))
 	}
 	return nil
 }

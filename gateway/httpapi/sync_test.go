@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -114,13 +113,7 @@ func TestALateCopyOfAnEarlierSyncChangesNothing(t *testing.T) {
 
 func TestABadPartOfSyncFailsAlone(t *testing.T) {
 	t.Parallel()
-	hook := func(_ context.Context, e *transport.Exchange) (string, error) {
-		if slices.ContainsFunc(e.Texts, func(text transport.Text) bool { return text.Text == "hunter2" }) {
-			return "this looks like a password", nil
-		}
-		return "", nil
-	}
-	hooked := clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.Hooks.BeforeWrite = hook }}
+	hooked := clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.Hooks.BeforeWrite = rejectPasswords }}
 	runCluster(t, hooked, func(_ *testing.T, c *session) {
 		c.postNumbered(0, 8)
 		s := newSyncer(c, 8)

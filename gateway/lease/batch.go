@@ -113,18 +113,32 @@ func (ls *Loops) AwaitBatch(ctx context.Context, who Caller, req Request, count 
 	}
 	waiter, rest := who, who
 	waiter.Key, rest.Key = keynames.BranchSubkey(who.Key, "wait"), keynames.BranchSubkey(who.Key, "rest")
+	claimRest := func(loop string) (Batch, error) {
+		return ls.runBatch(inprocess.Patient(ctx), rest, loop, nil, req.Steps("", count)[1:])
+	}
 	first, res, err := ls.acquire(ctx, waiter, req, nil)
+	runsAlone := req.RetriesAlone && client.AttemptOf(res) > 1
+	// The first item was taken from the caller before this retry. Its loop would still renew the others, so it must learn of them.
+	// Only an item that remembers the lost lease still tells whether it had to run alone.
+	lostFirst := res != nil && refusalOf(err).GetYourLease() != nil
+	mayHoldOthers := who.Loop != "" && count > 1 && !runsAlone
 	switch {
+	case lostFirst && mayHoldOthers:
+		got, restErr := claimRest(who.Loop)
+		if restErr != nil || len(got.Grants) == 0 {
+			return Batch{}, cmp.Or(restErr, err)
+		}
+		return Batch{Grants: got.Grants, Missing: refusalOf(err)}, nil
 	case err != nil:
 		return Batch{}, err
 	case len(first) == 0:
 		return Batch{Missing: res}, nil
 	case count == 1:
 		return Batch{Grants: first}, nil
-	case req.RetriesAlone && client.AttemptOf(first[0].Result) > 1:
+	case runsAlone:
 		return Batch{Grants: first, Missing: boardpb.RunsAlone(req.Next)}, nil
 	}
-	got, err := ls.runBatch(inprocess.Patient(ctx), rest, first[0].Handle.Loop, nil, req.Steps("", count)[1:])
+	got, err := claimRest(first[0].Handle.Loop)
 	if err != nil {
 		if who.Key == "" { // without an idempotency key, the caller cannot ask for the first grant again
 			cleanUpAfter(ctx, func(ctx context.Context) { ls.giveBackAll(ctx, who, []Handle{first[0].Handle}) })
@@ -280,9 +294,10 @@ func sideBySide(n int, call func(i int) error) error {
 	return calls.Wait()
 }
 
-// FinalRefusal returns the refusal in err if asking again would not change it, and otherwise nil.
+// FinalRefusal returns the refusal in err if it may stand as the outcome of one part of a request: asking again would not change it,
+// and it is not about the whole request. Otherwise it returns nil.
 func FinalRefusal(err error) *boardpb.Result {
-	if !final(err) {
+	if !final(err) || concernsRequest(refusalOf(err)) {
 		return nil
 	}
 	return refusalOf(err)

@@ -37,6 +37,7 @@ type Request struct {
 	TimeLimitMs int64  // 0: no limit
 
 	RetriesAlone bool // in a batch, an item past its first attempt is granted without any others
+	WaitsOnce    bool // a wait that an earlier try has cancelled is not begun again, so a late copy of the request claims nothing
 }
 
 func (r Request) check() error {
@@ -67,11 +68,14 @@ func (ls *Loops) Claim(ctx context.Context, who Caller, req Request) (grants []G
 	if err := req.check(); err != nil {
 		return nil, nil, err
 	}
-	return ls.acquire(ctx, who, req, nil)
+	if grants, res, err = ls.acquire(ctx, who, req, nil); err != nil {
+		return nil, nil, err
+	}
+	return grants, res, nil
 }
 
 // acquire runs a claim in the caller's loop, or in a private one. If lock is set, it asks for the paths in lock instead
-// of keys.
+// of keys. If the claim was granted a lease that has ended since, res is that grant, and err says what became of it.
 func (ls *Loops) acquire(ctx context.Context, who Caller, req Request, lock *boardpb.LockPaths) (grants []Grant, res *boardpb.Result, err error) {
 	until := time.Now().Add(time.Duration(req.WaitMs) * time.Millisecond)
 	err = ls.withClaimant(ctx, who, func(loop string, private, opened bool) (empty bool, err error) {
@@ -154,6 +158,9 @@ func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, e
 	if !final(err) { // the last command may say "nothing was done", which is not true of the whole claim
 		err = interruption(c.verb())
 	}
+	if c.Next != "" && leaseLost(err) {
+		return nil, granted, err
+	}
 	return nil, nil, err
 }
 
@@ -194,6 +201,9 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 		case err != nil:
 			return nil, err
 		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try cancelled the wait
+			if c.WaitsOnce {
+				return c.timeout(res, res.Rev), nil
+			}
 			c.key = keynames.NextSubkey(c.key)
 		case !lostToCleanUp && !c.keepRenewed(ctx, res): // the clean-up of an earlier claim has given the lease back
 			c.key = keynames.NextSubkey(c.key)
@@ -230,8 +240,7 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 				return nil, err
 			}
 			if left.Outcome == boardpb.Outcome_OUTCOME_CANCELLED || left.Outcome == boardpb.Outcome_OUTCOME_PENDING {
-				return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: res.Key, Holder: res.Holder, Rev: left.Rev,
-					Message: "nothing was granted within the wait", Hint: c.verb() + " again"}, nil
+				return c.timeout(res, left.Rev), nil
 			}
 		}
 		// A node that is stopping answers at once, so without this pause we would spin.
@@ -239,6 +248,12 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 			return nil, errors.Join(err, ctx.Err())
 		}
 	}
+}
+
+// timeout is the answer to a wait that a node has cancelled at rev. last is the board's last answer to that wait.
+func (c *claim) timeout(last *boardpb.Result, rev uint64) *boardpb.Result {
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: last.Key, Holder: last.Holder, Rev: rev,
+		Message: "nothing was granted within the wait", Hint: c.verb() + " again"}
 }
 
 // ask sends the current command once.

@@ -3,6 +3,7 @@ package lease
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"raftboard/client"
@@ -23,6 +24,9 @@ func (ls *Loops) RunAll(ctx context.Context, who Caller, ops []*boardpb.WorkStep
 	who.Bound = who.board()
 	results := who.Bound.DoBatch(client.WithIdempotencyKey(ctx, who.Key), "", ops)
 	if i := slices.IndexFunc(results, concernsRequest); i >= 0 {
+		if results[i].Code == boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS && anyMayHaveRun(results) {
+			return nil, interruption("batch")
+		}
 		return nil, &client.Error{Result: results[i]}
 	}
 	outcomes, err := ls.acceptAll(ctx, who, "", ops, results)
@@ -36,7 +40,8 @@ func (ls *Loops) RunAll(ctx context.Context, who Caller, ops []*boardpb.WorkStep
 // earlier try has done, so it must not pass for the outcome of an operation.
 func concernsRequest(res *boardpb.Result) bool {
 	switch res.Code {
-	case boardpb.Code_CODE_UNAUTHENTICATED, boardpb.Code_CODE_RESET, boardpb.Code_CODE_REQUEST_ID_REUSED, boardpb.Code_CODE_EXPIRED_REQUEST:
+	case boardpb.Code_CODE_UNAUTHENTICATED, boardpb.Code_CODE_RESET, boardpb.Code_CODE_REQUEST_ID_REUSED, boardpb.Code_CODE_EXPIRED_REQUEST,
+		boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
 		return true
 	}
 	return false
@@ -112,7 +117,7 @@ func (ls *Loops) finish(ctx context.Context, who Caller, loop string, op *boardp
 		switch {
 		case err == nil:
 			o.Grant = &grants[0]
-		case leaseLost(err): // a retry, and the lease has ended since the first try
+		case leaseLost(err), errors.Is(err, client.ErrStopping): // a retry, and the lease or the board has ended since the first try
 			o.Claim = refusalOf(err)
 		default:
 			return err
