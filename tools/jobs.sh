@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures the CPU time of real jobs from Go, Python and TypeScript, beside BullMQ. `go doc -C tools/peerbench ./jobs` has the method.
 #   tools/jobs.sh [FLAGS]                  --help lists the flags
-#   RELEASE=0.5.0 tools/jobs.sh [FLAGS]    also measures that release's binary with its own libraries
+#   RELEASE=0.6.0 tools/jobs.sh [FLAGS]    also measures that release's binary with its own libraries, and a job on one slot
 # It runs $RAFTBOARD_BIN, or builds the program if that is not set. $PROGRAMS names a new directory in which what it builds stays.
 set -euo pipefail
 cd "$(dirname "$0")/.."

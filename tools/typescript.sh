@@ -5,7 +5,6 @@
 #   tools/typescript.sh test [FILE...]    test the packed package against real nodes; name a file as worker or worker.test.ts,
 #                                         and choose among its tests with --test-name-pattern=PATTERN
 #   tools/typescript.sh pack DIR          leave the tarball of npm pack in DIR
-#   tools/typescript.sh bench             compare the worker's speed with Python's
 # It runs $RAFTBOARD_BIN, or builds the program if that is not set.
 set -euo pipefail
 caller=$PWD
@@ -78,12 +77,8 @@ pack)
   target=$(cd "$caller" && mkdir -p "${2:?give the directory for the tarball}" && realpath "$2")
   pack "$target"
   ;;
-bench)
-  prepare
-  TEST_PYTHON=$(python_tools && command -v python) node bench.js
-  ;;
 *)
-  echo "usage: tools/typescript.sh lint | fix | test [FILE...] | pack DIR | bench" >&2
+  echo "usage: tools/typescript.sh lint | fix | test [FILE...] | pack DIR" >&2
   exit 2
   ;;
 esac

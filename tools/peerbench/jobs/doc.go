@@ -1,7 +1,7 @@
 // Command jobs measures the CPU time of jobs as users run them, from Go, Python and TypeScript, beside BullMQ and an
 // earlier release. A script installs and builds what it needs, and passes its flags on:
 //
-//	RELEASE=0.5.0 tools/jobs.sh --rounds 3 --clients typescript,bullmq
+//	RELEASE=0.6.0 tools/jobs.sh --rounds 3 --clients typescript,bullmq
 //
 // A job has 8,000 bytes of prose as its input, and returns the first 4,000. With steps, it first stores five passages of
 // 2,000 bytes, and puts its result together from those. BullMQ has no steps, so its job uses updateData.
@@ -9,6 +9,8 @@
 // A side is one client process with its own servers. In each round, every side gets one turn, in which the client posts its
 // items in bulk while its worker runs them. The time counts until the last result is stored, and then every result is checked.
 // Each round reverses the order of the sides. The first round warms the processes up, and does not count.
+//
+// With an earlier release, a second table compares the time of a job on one slot. Both tables say whether a client meets its target.
 //
 // # The clients
 //

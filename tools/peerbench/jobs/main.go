@@ -83,6 +83,20 @@ func run(ctx context.Context) error {
 		}
 		fmt.Print(tableRows(sides))
 	}
+	if s.earlier == "" {
+		return nil
+	}
+	return s.measureOneSlot(ctx, text)
+}
+
+// measureOneSlot compares the time of jobs without steps that run one after the other.
+func (s settings) measureOneSlot(ctx context.Context, text prose) error {
+	s.slots, s.jobs = 1, max(1, s.jobs/4) // each takes a commit of its own
+	sides := slices.DeleteFunc(s.sides("0"), func(one *side) bool { return one.name == bullMQ })
+	if err := s.measure(ctx, sides, text); err != nil {
+		return err
+	}
+	fmt.Print(oneSlotHead, oneSlotRows(sides))
 	return nil
 }
 

@@ -24,8 +24,8 @@ type side struct {
 	client  rig.Client
 }
 
-// cost is CPU time in milliseconds.
-type cost struct{ client, server float64 }
+// cost has the CPU time of both ends, and the time that has passed, in milliseconds.
+type cost struct{ client, server, elapsed float64 }
 
 func (c cost) total() float64 { return c.client + c.server }
 
@@ -88,12 +88,14 @@ func (s *side) turn(ctx context.Context, work batch) (cost, error) {
 	if err != nil {
 		return cost{}, err
 	}
+	began := time.Now()
 	if _, err := s.client.Ask("run"); err != nil {
 		return cost{}, err
 	}
 	if err := s.servers.awaitResults(ctx, work.pattern); err != nil {
 		return cost{}, err
 	}
+	elapsedMs := time.Since(began).Seconds() * 1000
 	after, err := s.spent()
 	if err != nil {
 		return cost{}, err
@@ -103,11 +105,11 @@ func (s *side) turn(ctx context.Context, work batch) (cost, error) {
 		return cost{}, err
 	}
 	jobs := float64(len(work.items))
-	return cost{(after.client - before.client) / jobs, (after.server - before.server) / jobs}, work.check(results)
+	return cost{(after.client - before.client) / jobs, (after.server - before.server) / jobs, elapsedMs / jobs}, work.check(results)
 }
 
 func (s *side) spent() (cost, error) {
 	client, clientErr := rig.CPUMillis(s.client.PID())
 	server, serverErr := rig.CPUMillis(s.servers.PIDs()...)
-	return cost{client, server}, errors.Join(clientErr, serverErr)
+	return cost{client: client, server: server}, errors.Join(clientErr, serverErr)
 }
