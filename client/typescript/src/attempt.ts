@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { format, inspect } from "node:util";
+import type { Batch } from "./batch.js";
 import type { Board } from "./board.js";
 import { comesFromStep, inAttempt } from "./context.js";
 import { forOtherDisks, NeedsOtherDisk } from "./disk-names.js";
@@ -24,7 +25,7 @@ import {
 import { fetchInputs } from "./files.js";
 import { describeLostGetters } from "./getters.js";
 import { guidedJob } from "./guesses.js";
-import { beginCalls, forgetCalls } from "./job-posts.js";
+import { beginCalls, forgetCalls, forgetSharedCalls } from "./job-posts.js";
 import type { Journal } from "./journal.js";
 import { Encoded, encode, encoding } from "./json.js";
 import { KeptOutput } from "./kept.js";
@@ -62,8 +63,6 @@ type Setback = {
   cause: unknown;
   /** The cause as one line without secrets, which the board keeps. */
   reason: string;
-  /** The reason with the attempt and its item, for the worker's user. */
-  warning: string;
 };
 
 /** A slot runs one job at a time, and a worker has as many slots as its concurrency. */
@@ -78,8 +77,8 @@ export type Slot = {
    * failures in one loop as the failure of a batch.
    */
   loop?: string;
-  /** The lease of the slot's last attempt that exceeded its time limit. */
-  overdue?: string;
+  /** The leases of the slot's last attempts that exceeded their time limit. */
+  overdue: string[];
 };
 
 /** The grants of a claim, and when the claim was sent. Their leases cannot have begun before that. */
@@ -120,6 +119,8 @@ export class Attempt {
   readonly waits: Waits;
   #unwinding: NodeJS.Timeout | undefined;
   #closed = false;
+  /** The job has read its lease, and so may have given it to another process. */
+  #hasHandedOn = false;
   readonly #steps: Steps;
   readonly #pending = new PendingSteps();
   /** Why the attempt has ended without waiting for its job. */
@@ -141,12 +142,13 @@ export class Attempt {
     readonly slot: Slot,
     private readonly options: WorkOptions,
     private readonly boardOf: BoardOf,
+    private readonly batch?: Batch,
   ) {
     this.#steps = new Steps(lease, journal, (reason) => this.#interrupt(reason));
     this.waits = new Waits({
       lease,
       journal,
-      obstacle: async () => ((await hasFiles(this.#outputDir)) ? HAS_OUTPUTS : undefined),
+      obstacle: () => this.#obstacleToWaiting(),
       warn: (message) => this.#steps.warnOnce(message),
       complain: (message) => this.#steps.complain(message),
       onThrow: (error) => this.#onWaitError(error as Error),
@@ -162,6 +164,11 @@ export class Attempt {
   /** Parks the item for a mistake of its job, even if the job catches the error that this throws. */
   complain(message: string): never {
     return this.#steps.complain(message);
+  }
+
+  async #obstacleToWaiting(): Promise<string | undefined> {
+    if (this.batch) return "it would end the jobs of a whole batch: run items that wait with board.work";
+    return (await hasFiles(this.#outputDir)) ? HAS_OUTPUTS : undefined;
   }
 
   #onWaitError(error: Error): void {
@@ -428,7 +435,10 @@ export class Attempt {
       },
     };
     const whole = withLazyMembers(members, this);
-    const onHandle = () => (this.#steps.mustRead = true); // With the lease, other code can store steps too.
+    const onHandle = () => {
+      this.#hasHandedOn = true;
+      this.#steps.mustRead = true; // With the lease, other code can store steps too.
+    };
     return guidedJob(whole, (message) => this.#steps.complain(message), onHandle);
   }
 
@@ -457,21 +467,27 @@ export class Attempt {
         await this.#end("release", { refund: true });
         return "givenBack";
       }
-      const whatFollows = await this.#fail(error, setback.reason);
-      lease.session.warn(`${setback.warning}; ${whatFollows}`);
+      this.#tell(setback, await this.#fail(error, setback.reason));
       return "failed";
     } catch (refusal) {
-      if (isWarningDeferred) lease.session.warn(setback.warning);
+      if (isWarningDeferred) this.#tell(setback);
       return this.#endingAfterRefusal(refusal, setback);
     }
   }
 
   #describeSetback(error: unknown): Setback {
-    const { loss, job, grant } = this.lease;
+    const { loss, job } = this.lease;
     const cause = loss ?? job.signal.reason ?? error;
     const hasOwnText = cause instanceof Error || typeof cause === "string"; // A job can throw any value.
     const reason = this.journal.mask.line(hasOwnText ? String(cause) : inspect(cause));
-    return { error, cause, reason, warning: `attempt ${grant.attempt} at ${grant.key}: ${reason}` };
+    return { error, cause, reason };
+  }
+
+  /** Tells the worker's user of a setback. `outlook` says what becomes of the item. */
+  #tell({ cause, reason }: Setback, outlook?: string): void {
+    const { session, grant } = this.lease;
+    const what = this.batch?.isShared(cause) ? this.batch.nameOnce() : `attempt ${grant.attempt} at ${grant.key}`;
+    if (what) session.warn(`${what}: ${reason}${outlook ? `; ${outlook}` : ""}`);
   }
 
   /** Adds the error to the attempt's log, with its stack if it may be a bug of the job. */
@@ -492,7 +508,8 @@ export class Attempt {
     return !givesItemBack && !wasStopped && !this.#steps.running;
   }
 
-  #warnOfSetback({ error, reason, warning }: Setback): void {
+  #warnOfSetback(setback: Setback): void {
+    const { error, reason } = setback;
     const { session, grant, loss, cause } = this.lease;
     if (error instanceof NeedsOtherDisk) {
       session.warnSeldom("disk", `${grant.key} uses no attempt: ${reason}`); // Every item with such files would repeat this.
@@ -500,8 +517,7 @@ export class Attempt {
     }
     // A job can complete its own item, as through a model's tool. That ends the lease, but nothing has gone wrong.
     const wasCompleted = error === loss && cause === "completed";
-    const outlook = cause === "time_limit" && grant.if_overdue ? `; ${grant.if_overdue}` : "";
-    if (!wasCompleted) session.warn(warning + outlook);
+    if (!wasCompleted) this.#tell(setback, cause === "time_limit" ? grant.if_overdue : undefined);
   }
 
   /** Gives the item back without using an attempt. The delay holds up the worker after PauseWorker, and otherwise the item. */
@@ -541,7 +557,8 @@ export class Attempt {
       reason,
     };
     const withoutReason = { ...body, reason: "a hook rejected the reason; see the worker's log" };
-    return (await this.#end("fail", body, { attempt: this.lease.grant.attempt }, withoutReason)).outlook;
+    const about = { attempt: this.lease.grant.attempt, of_batch: this.batch?.isShared(error) };
+    return (await this.#end("fail", body, about, withoutReason)).outlook;
   }
 
   /** A job can fail while some of its steps still run, as under Promise.all. They are paid for, and only this lease can store them. */
@@ -591,7 +608,8 @@ export class Attempt {
     const mayStillRun = this.#steps.running || this.#interruption;
     if (mayStillRun) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
     this.journal.close();
-    await forgetCalls(grant.lease).catch(warn);
+    forgetCalls(grant.lease);
+    if (this.#hasHandedOn) await forgetSharedCalls(grant.lease).catch(warn);
     for (const directory of [this.#inputDir, this.#outputDir]) {
       if (directory) await removeTree(directory).catch(warn);
     }

@@ -32,7 +32,7 @@ import { uploadPaths } from "./uploads.js";
 import { postedKeys } from "./wait-request.js";
 import type { Waits } from "./waits.js";
 import { loopAdvice, watch } from "./watch.js";
-import { Worker } from "./worker.js";
+import { type Task, Worker } from "./worker.js";
 
 const MUTATE_RETRIES = 3;
 const CONTENDED =
@@ -619,7 +619,31 @@ export class Board {
    */
   work<Input = unknown>(pattern: string, fn: (job: api.Job<Input>) => unknown, options: api.WorkOptions = {}): Promise<api.WorkSummary> {
     refuseUnknownOptions("work", options);
-    return new Worker(this.#session, pattern, fn, options, (attempt) => new Board(new Binding(this, attempt) as api.ConnectOptions)).run();
+    return this.#work(pattern, { one: fn }, options);
+  }
+
+  /**
+   * Like `work`, for a function that takes up to `size` jobs and returns a result for each, in their order. An Error in place of a
+   * result fails only that item, and one that `fn` throws fails all. From its second attempt on, an item runs alone.
+   *
+   * @example
+   * ```ts
+   * await board.postAll(["log", "raft"].map((word) => ({ key: `claims/${word}`, value: word })));
+   * await board.workBatch<string>("claims/*", (jobs) => jobs.map((job) => job.input.length), { size: 32, untilEmpty: true });
+   * console.log(await board.result("claims/raft")); // => 4
+   * ```
+   */
+  workBatch<Input = unknown>(
+    pattern: string,
+    fn: (jobs: api.Job<Input>[]) => unknown,
+    options: api.WorkOptions & { size: number },
+  ): Promise<api.WorkSummary> {
+    refuseUnknownOptions("workBatch", options ?? {});
+    return this.#work(pattern, { many: fn, size: options?.size }, options ?? {});
+  }
+
+  #work(pattern: string, task: Task, options: api.WorkOptions): Promise<api.WorkSummary> {
+    return new Worker(this.#session, pattern, task, options, (attempt) => boundTo(attempt, this)).run();
   }
 
   /** This is `job.waitFor` for a program that `raftboard work` has started. */
@@ -854,4 +878,8 @@ export class Board {
     const { key = "", depth } = attempt?.lease.grant ?? { key: setting("KEY"), depth: Number(setting("DEPTH")) };
     return { "raftboard-job": key, "raftboard-item": depth ? key || setting("BATCH_ITEM") : "" };
   }
+}
+
+function boundTo(attempt: Attempt, outer: Board): Board {
+  return new Board(new Binding(outer, attempt) as api.ConnectOptions);
 }

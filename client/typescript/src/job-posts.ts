@@ -31,9 +31,12 @@ export const beginCalls = (attempt: Attempt) => ownLeases.set(attempt.lease.gran
 
 export const attemptOf = (lease = ""): Attempt | undefined => ownLeases.get(lease);
 
-export async function forgetCalls(lease: string): Promise<void> {
+export function forgetCalls(lease: string): void {
   repeats.delete(lease);
   ownLeases.delete(lease);
+}
+
+export async function forgetSharedCalls(lease: string): Promise<void> {
   if (existsSync(leaseDirectory(lease))) await rm(leaseDirectory(lease), { recursive: true, force: true });
 }
 

@@ -65,7 +65,7 @@ export class Loops {
     try {
       for (const { lease } of (await this.session.send("GET", `loops/${loop}`, BEST_EFFORT)).claims) {
         // This attempt has exceeded its time limit, and the board is about to fail it. A release would keep that failure from counting.
-        if (lease && lease === owner.overdue) return;
+        if (owner.overdue?.includes(lease)) return;
         if (lease) await this.session.send("POST", `claims/${lease}/release`, { ...BEST_EFFORT, body: { refund: true } });
       }
       await this.session.send("DELETE", `loops/${loop}`, BEST_EFFORT);

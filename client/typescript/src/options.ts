@@ -6,6 +6,7 @@ const ITEM = ["priority", "delayMs", "needs", "after", "acceptGaps", "assignee",
 const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert", "keyFile", "serverName", "as", "name"];
 const STEERING = ["status", "dependents", "dryRun", "signal", "idempotencyKey"];
 const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs"];
+const WORK = ["concurrency", "untilEmpty", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", "signal", "drainTimeoutMs", "handleSignals"];
 
 export const SCHEDULE_EXAMPLE = 'await board.addTrigger("nightly", { cron: "0 22 * * *", post: "claims/nightly/" })';
 
@@ -41,7 +42,8 @@ const OPTIONS = {
   counts: ["signal"],
   cancel: ["reason", "children", ...STEERING],
   retry: ["note", "forgetSteps", "fromStep", "outdated", ...STEERING],
-  work: ["concurrency", "untilEmpty", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", "signal", "drainTimeoutMs", "handleSignals"],
+  work: WORK,
+  workBatch: ["size", ...WORK],
   waitFor: ["timeoutMs", "partial", "any"],
   answer: ["signal", "idempotencyKey"],
   addTrigger: ["post", "cron", "tz", "everyMs", "value", "paused", "on", "event", "existing", "maxDepth", "stalledForMs", "signal"],

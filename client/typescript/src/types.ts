@@ -385,7 +385,7 @@ export interface WorkOptions extends HiddenOption {
   /** @deprecated `true` does nothing, and `false` is refused. */
   strict?: boolean;
   concurrency?: number;
-  /** How long a lease lives after each renewal. The default is the namespace's. */
+  /** How long a lease lives after each renewal. The default is 30 s, or the namespace's own lease time. */
   ttlMs?: number;
   /** Returns when no item is left. It throws the code "stuck" if only parked items, or items that depend on them, are left. */
   untilEmpty?: boolean;

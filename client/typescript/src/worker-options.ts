@@ -1,8 +1,10 @@
 // Checks the options of a worker before it claims anything.
 import { checkHidden } from "./hidden-files.js";
 import type { WorkOptions } from "./types.js";
+import type { Task } from "./worker.js";
 
 const DAY_MS = 86_400_000;
+const MAX_BATCH = 256;
 
 const isWhole = (value: number, least: number, most: number) => Number.isInteger(value) && value >= least && value <= most;
 
@@ -13,6 +15,15 @@ export function checkWorkOptions(options: WorkOptions): void {
   if (!isWhole(drainTimeoutMs, 0, DAY_MS)) throw new RangeError(`drainTimeoutMs must be a whole number from 0 to ${DAY_MS}, a day`);
   checkRetryFor(options);
   checkHidden(options);
+}
+
+export function checkTask(task: Task): void {
+  if ("one" in task) {
+    if (typeof task.one !== "function") throw new TypeError("call work(pattern, async (job) => result, options)");
+    return;
+  }
+  if (typeof task.many !== "function") throw new TypeError("call workBatch(pattern, async (jobs) => results, { size: 32 })");
+  if (!isWhole(task.size, 1, MAX_BATCH)) throw new RangeError(`give workBatch the option size, a whole number from 1 to ${MAX_BATCH}`);
 }
 
 function checkRetryFor({ retryForMs = 0, maxAttempts, retryAfterMs }: WorkOptions): void {

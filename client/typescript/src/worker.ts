@@ -1,8 +1,9 @@
-// The worker behind board.work. It has as many slots as its concurrency, and each slot claims an item, runs the job, and claims again.
-// To drain is to claim no more, and let running jobs finish.
+// The worker behind board.work and board.workBatch. It has as many slots as its concurrency, and each slot claims, runs what it has
+// got, and claims again. To drain is to claim no more, and let running jobs finish.
 import { setMaxListeners } from "node:events";
 import { Advisor } from "./advisor.js";
 import { Attempt, type BoardOf, type Granted, type Slot } from "./attempt.js";
+import { Batch, type BatchFunction } from "./batch.js";
 import { Claimer } from "./claimer.js";
 import { hasCode, isLeaseLost, isTransient } from "./errors.js";
 import { Journal, Reporter } from "./journal.js";
@@ -12,8 +13,11 @@ import type { Call, Session } from "./session.js";
 import { noteWorkerEnd, noteWorkerStart, type Stoppable } from "./signals.js";
 import { Sync } from "./sync.js";
 import { backoff, pause } from "./time.js";
-import type { Job, WorkOptions, WorkSummary } from "./types.js";
-import { checkWorkOptions } from "./worker-options.js";
+import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
+import { checkTask, checkWorkOptions } from "./worker-options.js";
+
+/** The user's function, which takes one job, or up to `size` of them. */
+export type Task = { one: (job: Job<never>) => unknown } | { many: BatchFunction; size: number };
 
 export class Worker implements Stoppable {
   readonly #summary: WorkSummary = { done: 0, failed: 0, givenBack: 0, cancelled: 0, lost: 0 };
@@ -34,7 +38,7 @@ export class Worker implements Stoppable {
   constructor(
     private readonly session: Session,
     private readonly pattern: string,
-    private readonly fn: (job: Job<never>) => unknown,
+    private readonly task: Task,
     private readonly options: WorkOptions,
     private readonly boardOf: BoardOf,
   ) {
@@ -56,7 +60,8 @@ export class Worker implements Stoppable {
   async run(): Promise<WorkSummary> {
     const { concurrency = 1, handleSignals = true, signal } = this.options;
     checkWorkOptions(this.options);
-    if (typeof this.fn !== "function") throw new TypeError("call work(pattern, async (job) => result, options)");
+    checkTask(this.task);
+    const size = "size" in this.task ? this.task.size : 1;
     if (signal?.aborted) return this.#summary;
     const drain = () => this.#stop();
     signal?.addEventListener("abort", drain);
@@ -66,7 +71,7 @@ export class Worker implements Stoppable {
     const backgroundTasks = this.#startBackgroundTasks(over.signal);
     try {
       await this.#loops.start(await this.#advisor.start(this.pattern, this.#untilDrained), this.#untilDrained);
-      await Promise.all(Array.from({ length: concurrency }, (_, number) => this.#serve({ number, size: 1, nonce: "" })));
+      await Promise.all(Array.from({ length: concurrency }, (_, number) => this.#serve({ number, size, nonce: "", overdue: [] })));
     } catch (error) {
       this.#stop(error);
     }
@@ -124,7 +129,7 @@ export class Worker implements Stoppable {
     for (let failures = 0; !this.#draining.aborted;) {
       try {
         let granted = await this.#claimer.acquire(slot);
-        while (granted && !this.#draining.aborted) granted = await this.#attempt(granted, slot);
+        while (granted && !this.#draining.aborted) granted = await this.#work(granted, slot);
         failures = 0;
       } catch (error) {
         const loopEnded = hasCode(error, "loop_ended", "not_found") && error.details.loop;
@@ -138,28 +143,54 @@ export class Worker implements Stoppable {
     await this.#loops.close(slot);
   }
 
-  async #attempt({ grants, askedAt }: Granted, slot: Slot): Promise<Granted | undefined> {
-    const [grant = {}] = grants;
+  /** Runs what a slot was granted. Returns its next item, if a completion has claimed one. */
+  async #work({ grants, askedAt }: Granted, slot: Slot): Promise<Granted | undefined> {
+    const { task } = this;
+    const batch = "many" in task ? new Batch(task.many, grants.length) : undefined;
+    const attempts = grants.map((grant) => this.#newAttempt(grant, slot, batch));
+    const [first] = attempts as [Attempt];
+    try {
+      if ("one" in task) await this.#run(first, askedAt, task.one, () => !this.#draining.aborted && !first.wasAgent);
+      else await this.#runBatch(attempts, askedAt, batch as Batch);
+      return first.next;
+    } finally {
+      const overdue = attempts.filter(({ lease }) => lease.cause === "time_limit");
+      if (overdue.length) slot.overdue = overdue.map(({ lease }) => lease.grant.lease);
+      // The loop may still hold something: a lock that a job took with a tool, or a lease whose request got no answer.
+      const mayHoldMore = attempts.some(({ wasAgent, lease }) => wasAgent || lease.gaveUp);
+      if (mayHoldMore && !first.next) await this.#loops.close(slot);
+    }
+  }
+
+  /** A batch claims the next only when it has ended. A result may wait for room, and new items would use up their time meanwhile. */
+  async #runBatch(attempts: Attempt[], askedAt: number, batch: Batch): Promise<void> {
+    const run = (attempt: Attempt, place: number) => {
+      const join = (job: Job<never>) => batch.join(place, attempt, job);
+      return this.#run(attempt, askedAt, join, () => false).finally(() => batch.stopAwaiting(place));
+    };
+    for (const outcome of await Promise.allSettled(attempts.map(run))) if (outcome.status === "rejected") throw outcome.reason;
+  }
+
+  #newAttempt(grant: Answer, slot: Slot, batch: Batch | undefined): Attempt {
     const { keeper } = this.#loops;
     const waitsForRoom = !this.options.untilEmpty;
     const lease = new JobLease(this.#sync, grant, this.#draining, waitsForRoom, () => keeper.renewedAt(slot.loop));
-    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, this.options, this.boardOf);
     keeper.expect(grant.ttl_ms);
+    return new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, this.options, this.boardOf, batch);
+  }
+
+  async #run(attempt: Attempt, askedAt: number, fn: (job: Job<never>) => unknown, claimsNext: () => boolean): Promise<void> {
     this.#running.add(attempt);
     this.#hasFoundNothing = false;
     try {
-      await lease.start(askedAt);
-      if (this.#draining.aborted) return undefined;
-      const ending = await attempt.run(this.fn, () => !this.#draining.aborted && !attempt.wasAgent);
+      await attempt.lease.start(askedAt);
+      if (this.#draining.aborted) return;
+      const ending = await attempt.run(fn, claimsNext);
       this.#summary[ending] = (this.#summary[ending] ?? 0) + 1;
-      return attempt.next;
     } finally {
       this.#running.delete(attempt);
       this.#advisor.noteJobEnd();
       await attempt.close();
-      if (lease.cause === "time_limit") slot.overdue = grant.lease;
-      // The loop may still hold something: a lock that the job took with a tool, or a lease whose request got no answer.
-      if ((attempt.wasAgent || lease.gaveUp) && !attempt.next) await this.#loops.close(slot);
     }
   }
 

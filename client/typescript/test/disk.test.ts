@@ -8,7 +8,7 @@ import { freshBoard, startNode } from "./nodes.js";
 const internal = (name: string) => import(`./node_modules/raftboard/dist/${name}.js`);
 const node = await startNode("n0", [], `--attachments=${resolve(mkdtempSync("store-"))}`);
 const draining = { untilEmpty: true, handleSignals: false, maxAttempts: 1 };
-const leftToOthers = { code: "stuck", message: /has 1 left to other workers, because the files of claims\/odd/ };
+const leftToOthers = { code: "stuck", message: /1 item waits for another worker, because the files of claims\/odd/ };
 
 async function boardWithFiles(names: string[]) {
   const { board } = await freshBoard(node);

@@ -13,7 +13,7 @@ describe("a first program", { concurrency: true }, () => {
     const bob = await connect({ ...options, as: "bob" });
     const { lease } = await bob.request("POST", "claims", { body: { next: "claims/*" } });
     const working = board.work("claims/*", () => 1, draining);
-    await until(() => /waits for claims\/a, which bob holds.*free in \d+ s.*ttlMs/.test(warnings.join()));
+    await until(() => /waiting for claims\/a, which bob holds.*free in \d.*ttlMs/.test(warnings.join()));
     await bob.request("POST", `claims/${lease}/release`);
     assert.equal((await working).done, 1);
     assert.equal(warnings.filter((text) => text.includes("bob holds")).length, 1);
@@ -31,7 +31,7 @@ describe("a first program", { concurrency: true }, () => {
     const warning = await until(() => warnings.find((text) => text.includes("bob holds")));
     for (const lease of leases) await bob.request("POST", `claims/${lease}/release`);
     await working;
-    assert.match(warning, /waits for claims\/b, which bob holds, and for 2 more/);
+    assert.match(warning, /waiting for claims\/b, which bob holds, and for 2 more/);
   });
 
   test("is told of a missing await, and ends only by its own errors", async (t) => {
@@ -123,6 +123,6 @@ describe("a first program", { concurrency: true }, () => {
     const { board, warnings } = await freshBoard(node);
     await board.post("claims/deep/a/1", 1);
     for (const pattern of ["claims/deep/*", "claims/deep", "claims/other/*"]) await board.work(pattern, () => 1, draining);
-    assert.equal(warnings.filter((text) => text.includes('1 nested item: use "claims/deep/**"')).length, 2);
+    assert.equal(warnings.filter((text) => /leaves out 1 \w+ item.*claims\/deep\/\*\*/.test(text)).length, 2);
   });
 });

@@ -8,6 +8,8 @@ import { createServer, request } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { resolve } from "node:path";
 import { createInterface } from "node:readline";
+import type { Readable, Writable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -90,24 +92,33 @@ export async function resultsOf(board: Board, waitMs?: number) {
 
 export const stateOf = async (board: Board, key: string) => (await board.request("GET", `keys/${key}`)).lease;
 
-/** `fate` gets the last part of each request's path, and how often that has come. */
-export async function startRelay(
-  t: TestContext,
-  node: Node,
-  fate: (route: string, nth: number) => "refuse" | "lose" | "hang" | "damage" | false,
-) {
+/** The last part of a request's path. A request of sync has the routes that would send its parts alone. */
+function routesOf(url: string, body: Buffer): string[] {
+  const route = url.split("?")[0]?.split("/").at(-1) ?? "";
+  const parts: object[] = (route === "sync" && JSON.parse(body.toString()).parts) || [];
+  const routes = parts.map((part) => ["complete", "fail", "release", "steps", "report"].find((name) => name in part) ?? "claims");
+  return parts.length ? [...new Set(routes)] : [route];
+}
+
+type Fault = "refuse" | "too large" | "lose" | "hang" | "damage" | "slow";
+
+/** `fate` gets the route of each request, how often that has come, and the body. A slow answer takes three seconds. */
+export async function startRelay(t: TestContext, node: Node, fate: (route: string, nth: number, body: Buffer) => Fault | false) {
   const seen: Record<string, number> = {};
-  const server = createServer((from, to) => {
-    const route = from.url?.split("?")[0]?.split("/").at(-1) ?? "";
-    seen[route] = (seen[route] ?? 0) + 1;
-    const fault = fate(route, seen[route]);
-    if (fault === "refuse") return void to.writeHead(502).end();
+  const server = createServer(async (from, to) => {
+    const body = await buffer(from).catch(() => undefined);
+    if (!body) return;
+    const routes = routesOf(from.url ?? "", body);
+    for (const route of routes) seen[route] = (seen[route] ?? 0) + 1;
+    const fault = routes.map((route) => fate(route, seen[route] ?? 0, body)).find(Boolean);
+    if (fault === "refuse" || fault === "too large") return void to.writeHead(fault === "refuse" ? 502 : 413).end();
     const onward = request(node.url + from.url, { method: from.method, headers: from.headers }, (answer) => {
       if (fault === "damage") answer.on("data", (chunk: Buffer) => chunk.reverse());
       if (fault === "lose") to.destroy();
+      else if (fault === "slow") void trickle(answer, to.writeHead(answer.statusCode ?? 502, answer.headers));
       else if (fault !== "hang") answer.pipe(to.writeHead(answer.statusCode ?? 502, answer.headers));
     });
-    from.pipe(onward).on("error", () => to.destroy());
+    onward.on("error", () => to.destroy()).end(body);
     to.on("close", () => onward.destroy());
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -115,10 +126,30 @@ export async function startRelay(
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, seen };
 }
 
-/** Runs a program that has `board`. `said` and `warned` return its next line. */
-export function startProgram(t: TestContext, env: NodeJS.ProcessEnv, code: string) {
+/** The fate of a relay that loses the first answer to each request of these routes, or of any, and passes that of its repeat. */
+export function everySecondIsLost(...routes: string[]) {
+  const lost = new Set<string>();
+  return (route: string, _: number, body: Buffer) => {
+    if (routes.length && !routes.includes(route)) return false;
+    const request = route + body;
+    const isRepeat = lost.delete(request);
+    if (!isRepeat) lost.add(request);
+    return !isRepeat && "lose";
+  };
+}
+
+async function trickle(from: Readable, to: Writable): Promise<void> {
+  const all = await buffer(from);
+  const step = Math.ceil(all.length / 30);
+  for (let at = 0; at < all.length; at += step) await setTimeout(100, to.write(all.subarray(at, at + step)));
+  to.end();
+}
+
+/** Runs a program that has `board`. `said` and `warned` return its next line. `wrapper` is a command that starts it. */
+export function startProgram(t: TestContext, env: NodeJS.ProcessEnv, code: string, wrapper: string[] = []) {
   const source = `import { connect } from "raftboard"; import { once } from "node:events"; const board = await connect(); ${code}`;
-  const child = spawn(process.execPath, ["--input-type=module", "-e", source], { env: { ...process.env, ...env } });
+  const [program = "", ...words] = [...wrapper, process.execPath, "--input-type=module", "-e", source];
+  const child = spawn(program, words, { env: { ...process.env, ...env } });
   t.after(() => child.kill("SIGKILL"));
   const reader = (stream: NodeJS.ReadableStream) => {
     const lines = createInterface(stream)[Symbol.asyncIterator]();

@@ -14,18 +14,18 @@ const postItems = (board: Board, length: number) =>
   board.postAll(Array.from({ length }, (_, value) => ({ key: `claims/n${value}`, value })));
 
 describe("one process", { concurrency: 12, timeout: 180_000 }, () => {
-  test("a job that blocks the event loop for 13 s after 20 quick items is done once", async (t) => {
+  test("a job that blocks the event loop for longer than its lease, after 20 quick items, is done once", async (t) => {
     const { board, env } = await freshBoard(node);
     await postItems(board, 21);
     const code = `await board.work("claims/*", async (job) => {
       if (job.input < 20) return;
       const reading = (await connect()).get("draft");
-      ${block(13_000)};
+      ${block(7000)};
       await reading;
       await job.step("after", () => console.log(job.grant.ttl_ms, job.attempt, job.signal.aborted));
-    }, { untilEmpty: true });`;
+    }, { untilEmpty: true, ttlMs: 5000 });`;
     const { said, warned, exit } = startProgram(t, env, code);
-    assert.deepEqual([await warned(), await said(), await exit], [undefined, "10000 1 false", [0, null]]);
+    assert.deepEqual([await warned(), await said(), await exit], [undefined, "5000 1 false", [0, null]]);
   });
 
   test("on a secured cluster, a blocked event loop also keeps the item that another slot gets meanwhile", async (t) => {

@@ -3,7 +3,7 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { describe, test } from "node:test";
 import { connect, type Job } from "raftboard";
-import { freshBoard, resultsOf, startNode, startProgram, startRelay, until } from "./nodes.js";
+import { everySecondIsLost, freshBoard, resultsOf, startNode, startProgram, startRelay, until } from "./nodes.js";
 
 const hooks = resolve(mkdtempSync("hooks-"));
 const hook = `#!/bin/sh\nwhile read -r l; do case $l in *rubbish*) echo '{"reject":"no"}';; *) echo '{}';; esac; done`;
@@ -25,7 +25,7 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     const job = (job: Job) => slots.push(job.slot) && down();
     await assert.rejects(board.work("claims/*", job, { ...twice, concurrency: 2, retryForMs: 1200 }), { code: "stuck" });
     assert.deepEqual(slots.slice(-2).sort(), [0, 1]);
-    const story = /^attempt 1 at claims\/0: Error: 503; it is tried again in 1 s, at .*--status delayed -b .*in 0.2 s.*it is parked$/;
+    const story = /^attempt 1 at claims\/0: Error: 503; it is tried again in 1s, at .*retry -b .*--status delayed.*in 200ms.*it is parked$/;
     assert.match(warnings.join(), story);
   });
 
@@ -48,15 +48,14 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     const stop = new AbortController();
     const job = (job: Job) => until(() => job.signal.aborted).then(() => stop.abort());
     await board.work("claims/*", job, { ...twice, timeLimitMs: 1000, retryForMs: 60_000, signal: stop.signal });
-    assert.match(warnings.join(), /time limit.*tried again after at most 1 s/);
+    assert.match(warnings.join(), /time limit.*tried again after at most 1s/);
   });
 
-  test("under retryForMs three paused slots say so, and all leave the queue to the healthy one", async () => {
+  test("under retryForMs paused slots say so once, and all leave the queue to the healthy one", async () => {
     const { board, warnings } = await withItems(40);
-    const job = (job: Job) => (job.slot ? down() : until(() => /further slots/.test(warnings.join())));
+    const job = (job: Job) => (job.slot ? down() : until(() => /all slots that pause/.test(warnings.join())));
     assert.equal((await board.work("claims/*", job, { ...twice, concurrency: 5, retryForMs: 60_000 })).done, 40);
-    const named = warnings.join().match(/slot \d: /g) ?? [];
-    assert.deepEqual([named.length, new Set(named).size], [3, 3]);
+    assert.equal(warnings.join().match(/slot \d: /g)?.length, 1);
   });
 
   test("retryForMs refuses options that contradict it, and warns of a namespace that cuts it short", async () => {
@@ -67,7 +66,7 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     await work({});
     assert.doesNotMatch(warnings.join(), /max_attempts/);
     await work({ retryForMs: 4000 });
-    assert.match(warnings.join(), /pauses of 3 s.*max_attempts=0/);
+    assert.match(warnings.join(), /3s of pauses.*max_attempts=0/);
   });
 
   test("a crash just after a step keeps its count", async (t) => {
@@ -92,7 +91,7 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
 
   test("a count is added once through failed steps and lost answers, and a malformed one is refused", async (t) => {
     const { board, options } = await withItems(1);
-    const relay = await startRelay(t, node, (route, nth) => ["steps", "fail", "complete"].includes(route) && nth % 2 === 1 && "lose");
+    const relay = await startRelay(t, node, everySecondIsLost("steps", "fail", "complete"));
     const job = async (job: Job) => {
       for (const wrong of [-1, "0.02", 1n, NaN]) {
         assert.throws(() => Reflect.apply(job.count, job, ["usd", wrong]), /as in job.count\("usd", 0.02\)/);

@@ -1,7 +1,7 @@
 // These tests stop the clock, so they have a process of their own and run one after another.
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { type Board, connect, type Job } from "raftboard";
+import { type Board, connect, type Job, RetryAfter } from "raftboard";
 import { freshBoard, resultsOf, startNode, startRelay } from "./nodes.js";
 
 const node = await startNode();
@@ -34,6 +34,15 @@ test("a new step costs one request", async (t) => {
 
 test("a replayed answer does not show that the lease holds, so the next step is looked up", async (t) => {
   assert.deepEqual(await runItem(t, twoLongSteps, true), { result: "ab", requests: 4 });
+});
+
+test("the steps of an earlier attempt come with the grant", async (t) => {
+  const job = async (job: Job) => {
+    const both = await twoLongSteps(job);
+    if (!job.grant.previous) throw new RetryAfter(1);
+    return both;
+  };
+  assert.deepEqual(await runItem(t, job), { result: "ab", requests: 2 });
 });
 
 for (const [member, handleOf] of Object.entries({ lease: (job: Job) => job.lease, grant: (job: Job) => job.grant.lease })) {

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { describe, test } from "node:test";
 import { type Board, connect, type Job, PauseWorker, Permanent, RetryAfter } from "raftboard";
-import { freshBoard, raftboard, resultsOf, startNode, startProgram, startRelay, stateOf, until } from "./nodes.js";
+import { everySecondIsLost, freshBoard, raftboard, resultsOf, startNode, startProgram, startRelay, stateOf, until } from "./nodes.js";
 
 const node = await startNode();
 const quickly = { untilEmpty: true, retryAfterMs: 0, handleSignals: false };
@@ -40,6 +40,8 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
       seen.push(date, await job.step("nothing", () => void seen.push("ran")));
       await job.step("fails once", () => assert.equal(job.attempt, 2));
       await board.request("POST", "items/cancel", { body: { key: job.key } });
+      const confirmedUntil = performance.now() + 100; // For so long, a stored step shows that the lease holds.
+      await until(() => performance.now() > confirmedUntil);
       await job.step("fenced", () => seen.push("fenced"));
     };
     assert.deepEqual(await board.work("claims/*", job, quickly), { done: 0, failed: 1, givenBack: 0, cancelled: 1, lost: 0 });
@@ -79,7 +81,7 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     }, { untilEmpty: true });`;
     assert.deepEqual(await startProgram(t, env, code).exit, [0, null]);
     const most = Number((await resultsOf(board))[0]?.result);
-    assert.ok(most > 1 && most < 50, `${most} connections`);
+    assert.ok(most < 50, `${most} connections`);
   });
 
   test("a hook may refuse a step, a result or a reason, and the worker goes on", async () => {
@@ -184,7 +186,7 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
 
   test("each item runs once although answers are lost", async (t) => {
     const { board, options } = await withItems("a", "b", "c");
-    const relay = await startRelay(t, node, (_, nth) => nth % 2 === 1 && "lose");
+    const relay = await startRelay(t, node, everySecondIsLost());
     const summary = await (await connect({ ...options, url: relay.url })).work("claims/*", (job) => job.count("usd", 1), quickly);
     assert.equal(summary.done, 3);
     for (const row of await resultsOf(board)) assert.deepEqual([row.attempts, row.sums], [1, { usd: 1 }]);

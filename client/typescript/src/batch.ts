@@ -1,0 +1,86 @@
+// One call of the function of board.workBatch. Each item has an attempt of its own, whose job joins the batch and waits for its result.
+import type { Attempt } from "./attempt.js";
+import { inAttempt } from "./context.js";
+import { isPermanent } from "./errors.js";
+import type { Job } from "./types.js";
+
+const NAMED_KEYS = 5;
+
+export type BatchFunction = (jobs: Job<never>[]) => unknown;
+
+type Member = { attempt: Attempt; job: Job<never>; resolve: (result: unknown) => void; reject: (error: unknown) => void };
+
+export class Batch {
+  /** The places of the items that have yet to join or to drop out. */
+  readonly #awaited: Set<number>;
+  /** By place, so that the jobs keep the order of the queue even if their files arrive in another. */
+  readonly #members: Member[] = [];
+  /** What the function has thrown for several items. */
+  #shared: { error: unknown; keys: string[]; isTold: boolean } | undefined;
+
+  constructor(
+    private readonly fn: BatchFunction,
+    size: number,
+  ) {
+    this.#awaited = new Set(Array.from({ length: size }, (_, place) => place));
+  }
+
+  /** Returns the result of this job. */
+  join(place: number, attempt: Attempt, job: Job<never>): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      this.#members[place] = { attempt, job, resolve, reject };
+      this.stopAwaiting(place);
+    });
+  }
+
+  /** An attempt may end without its job, as when its files cannot be fetched. The others then run without it. */
+  stopAwaiting(place: number): void {
+    const wasLast = this.#awaited.delete(place) && !this.#awaited.size;
+    if (wasLast) void this.#run(this.#members.filter(Boolean));
+  }
+
+  isShared(error: unknown): boolean {
+    return this.#shared !== undefined && this.#shared.error === error;
+  }
+
+  /** Names the items that share an error. It does so only once, so that a failed batch costs one warning. */
+  nameOnce(): string | undefined {
+    if (!this.#shared || this.#shared.isTold) return undefined;
+    this.#shared.isTold = true;
+    const { keys } = this.#shared;
+    const more = keys.length > NAMED_KEYS ? ` and ${keys.length - NAMED_KEYS} more` : "";
+    return `the batch of ${keys.slice(0, NAMED_KEYS).join(", ")}${more}`;
+  }
+
+  async #run(members: Member[]): Promise<void> {
+    const [first] = members;
+    if (!first) return;
+    try {
+      const jobs = members.map(({ job }) => job);
+      const results = checked(await inAttempt(first.attempt, this.fn, jobs), members.length);
+      members.forEach(({ resolve, reject }, index) => {
+        const result = results[index];
+        if (result instanceof Error) reject(result);
+        else resolve(result);
+      });
+    } catch (thrown) {
+      const error = members.length > 1 ? this.#share(thrown, members) : thrown;
+      for (const { reject } of members) reject(error);
+    }
+  }
+
+  /** An error for several items does not show which is hopeless, so it parks none. Each then runs alone. */
+  #share(thrown: unknown, members: Member[]): unknown {
+    const error = isPermanent(thrown) ? new Error((thrown as Error).message, { cause: thrown }) : thrown;
+    this.#shared = { error, keys: members.map(({ attempt }) => attempt.lease.grant.key), isTold: false };
+    return error;
+  }
+}
+
+/** A function that returns nothing completes its items without results, as a single job does. */
+function checked(results: unknown, count: number): unknown[] {
+  if (results === undefined) return [];
+  if (Array.isArray(results) && results.length === count) return results;
+  const got = Array.isArray(results) ? `${results.length} results` : "no array";
+  throw new TypeError(`the function got ${count} jobs and returned ${got}: return an array with a result for each job, in their order`);
+}

@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { type Job, Permanent, RetryAfter } from "raftboard";
+import { freshBoard, resultsOf, startNode, until } from "./nodes.js";
+
+const node = await startNode();
+const quickly = { size: 4, untilEmpty: true, handleSignals: false, retryAfterMs: 0 };
+const inputsOf = (jobs: Job<number>[]) => jobs.map((job) => job.input);
+
+async function withItems(count: number) {
+  const fresh = await freshBoard(node);
+  await fresh.board.postAll(Array.from({ length: count }, (_, n) => ({ key: `claims/${n}`, value: n })));
+  return fresh;
+}
+
+describe("workBatch", { concurrency: 4, timeout: 60_000 }, () => {
+  test("gives each item its own result, step, cost and child, and does not wait for a batch to fill", async () => {
+    const { board } = await withItems(6);
+    const calls: number[][] = [];
+    const infer = (jobs: Job<number>[]) => {
+      calls.push(inputsOf(jobs));
+      return jobs.map(async (job) => {
+        job.count("usd", job.input);
+        await job.board.postTo("claims/children", job.input, { child: true });
+        return job.step("double", () => 2 * job.input);
+      });
+    };
+    assert.equal((await board.workBatch("claims/*", infer, quickly)).done, 6);
+    assert.deepEqual(calls, [
+      [0, 1, 2, 3],
+      [4, 5],
+    ]);
+    for (const { input, result, sums } of await resultsOf(board)) assert.deepEqual([result, sums?.usd ?? 0], [2 * Number(input), input]);
+    assert.equal((await board.keys("claims/children/*")).length, 6);
+  });
+
+  test("an error in place of a result concerns that item alone", async () => {
+    const { board } = await withItems(4);
+    const calls: number[][] = [];
+    const infer = (jobs: Job<number>[]) =>
+      calls.push(inputsOf(jobs)) === 1 ? ["ok", new Permanent("no use"), new Error("503"), new RetryAfter(1)] : jobs.map(() => "again");
+    const { details } = await board.workBatch("claims/*", infer, quickly).catch((error) => error);
+    assert.deepEqual(details.summary, { done: 3, failed: 2, givenBack: 1, cancelled: 0, lost: 0 });
+    assert.deepEqual(calls.slice(1).sort(), [[2], [3]]);
+  });
+
+  test("a thrown error fails all with one warning, and parks only the item that causes it alone", async () => {
+    const { board, warnings } = await withItems(4);
+    const infer = (jobs: Job<number>[]) => (inputsOf(jobs).includes(2) ? Promise.reject(new Permanent("bad")) : inputsOf(jobs));
+    const { details } = await board.workBatch("claims/*", infer, quickly).catch((error) => error);
+    assert.deepEqual([details.summary.done, details.parked.map(({ key }: Job) => key)], [3, ["claims/2"]]);
+    assert.equal(warnings.length, 2);
+    assert.match(
+      warnings.join(),
+      /^the batch of claims\/0, .*claims\/3: Error: bad; .*each is tried again alone.*claims\/2.*it is parked$/,
+    );
+  });
+
+  test("results that do not match the jobs are stored for none", async () => {
+    const { board, warnings } = await withItems(2);
+    await assert.rejects(
+      board.workBatch("claims/*", () => ["one"], { ...quickly, maxAttempts: 1 }),
+      { code: "stuck" },
+    );
+    assert.deepEqual(await resultsOf(board), []);
+    assert.match(warnings.join(), /got 2 jobs and returned 1 results/);
+  });
+
+  test("a cancel stops one job, and the others finish", async () => {
+    const { board } = await withItems(2);
+    const infer = async (jobs: Job[]) => {
+      await board.cancel("claims/0");
+      await until(() => jobs[0]?.signal.aborted);
+      return jobs.map((job) => job.signal.aborted);
+    };
+    assert.deepEqual(await board.workBatch("claims/*", infer, quickly), { done: 1, failed: 0, givenBack: 0, cancelled: 1, lost: 0 });
+    assert.equal(await board.result("claims/1"), false);
+  });
+
+  test("a job of a batch cannot wait", async () => {
+    const { board, warnings } = await withItems(1);
+    await assert.rejects(
+      board.workBatch("claims/*", (jobs) => jobs.map((job) => job.sleep("nap", 1)), quickly),
+      { code: "stuck" },
+    );
+    assert.match(warnings.join(), /board.work/);
+  });
+
+  test("needs a size", async () => {
+    const { board } = await freshBoard(node);
+    for (const size of [undefined, 0, 257]) await assert.rejects(board.workBatch("claims/*", inputsOf, { size } as never), /option size/);
+  });
+});
