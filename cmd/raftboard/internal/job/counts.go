@@ -170,10 +170,14 @@ func (d StepDir) appendCounts(lines []byte) error { return appendToFile(d.path(c
 
 // appendToFile appends the lines in a single write, so that the lines of several processes do not mix.
 func appendToFile(path string, lines []byte) error {
-	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	file, err := openToAppend(path)
 	if err != nil {
 		return err
 	}
 	_, err = file.Write(lines)
 	return errors.Join(err, file.Close())
+}
+
+func openToAppend(path string) (*os.File, error) {
+	return os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 }

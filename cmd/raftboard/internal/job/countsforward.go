@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -22,39 +23,51 @@ func ForwardCounts(in string, leases ...*client.Lease) (stop func()) {
 		opening = fmt.Appendln(opening, lease.Key(), "- attempt", lease.Generation())
 		closing = fmt.Appendln(closing, lease.Key(), "- ended -")
 	}
-	f := forwarder{dir: StepDirOf(in), leases: leases, taken: make([]joblog.Tally, len(leases))}
-	_ = f.dir.appendCounts(opening) // without these lines, the command sends each addition to the board itself
-	stopping, stopped := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(stopped)
-		for {
-			select {
-			case <-stopping:
-				return
-			case <-time.After(readCountsEvery):
-				f.forward()
-			}
-		}
-	}()
+	f := &forwarder{dir: StepDirOf(in), leases: leases, taken: make([]joblog.Tally, len(leases))}
+	// Without the file or these lines, the command sends each addition to the board itself. The methods of a nil file only fail.
+	file, _ := openToAppend(f.dir.path(countsFile))
+	_, _ = file.Write(opening)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.timer = time.AfterFunc(readCountsEvery, f.poll)
 	return func() {
-		close(stopping)
-		<-stopped
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.stopped = true
+		f.timer.Stop()
 		// The closing lines are written before the last reading. A process that adds a count after that reading then sees them, and
 		// sends the count to the board itself.
-		_ = f.dir.appendCounts(closing)
-		f.forward()
+		_, _ = file.Write(closing)
+		info, err := file.Stat()
+		_ = file.Close()
+		if hasOnlyOwnLines := err == nil && info.Size() == int64(len(opening)+len(closing)); !hasOnlyOwnLines {
+			f.forward()
+		}
 	}
 }
 
 type forwarder struct {
 	dir    StepDir
 	leases []*client.Lease
-	taken  []joblog.Tally // for each lease, the totals that it was last given
+
+	mu      sync.Mutex
+	taken   []joblog.Tally // for each lease, the totals that it was last given
+	timer   *time.Timer
+	stopped bool
+}
+
+func (f *forwarder) poll() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.stopped {
+		f.forward()
+		f.timer.Reset(readCountsEvery)
+	}
 }
 
 // forward gives each lease its changed totals. A lease that was given the total of a count once also gets every later total
 // of that count, even one that the board already has. Otherwise the lease would send its outdated total again.
-func (f forwarder) forward() {
+func (f *forwarder) forward() {
 	lines := f.dir.countLines()
 	for i, lease := range f.leases {
 		counts := replayCounts(lines[lease.Key()], lease.Generation())

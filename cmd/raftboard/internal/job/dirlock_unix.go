@@ -6,6 +6,8 @@ import (
 	"errors"
 	"os"
 
+	"golang.org/x/sys/unix"
+
 	"raftboard/internal/platform"
 )
 
@@ -26,5 +28,17 @@ func lockDir(dir string) (*os.File, error) {
 
 func removeLocked(dir string, lock *os.File) error {
 	defer func() { _ = lock.Close() }()
+	if lock != nil && removeUnused(dir, int(lock.Fd())) {
+		return nil
+	}
 	return platform.RemoveAll(dir)
+}
+
+// removeUnused removes directories in which a command has left nothing, without the cost of listing them. fd is the open directory
+// top. It is used in place of that path, which the command may have replaced by a link.
+func removeUnused(top string, fd int) (removed bool) {
+	_ = unix.Unlinkat(fd, countsFile, 0) // whatever is left makes the last call fail
+	_ = unix.Unlinkat(fd, inDir, unix.AT_REMOVEDIR)
+	_ = unix.Unlinkat(fd, outDir, unix.AT_REMOVEDIR)
+	return unix.Rmdir(top) == nil
 }

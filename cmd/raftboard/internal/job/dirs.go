@@ -23,6 +23,8 @@ const NoDir = os.DevNull + "/no-directory"
 // ErrNoDirs says that this machine cannot work on items with files.
 var ErrNoDirs = errors.New("there is no place for files; set " + hint.Local.Choose("TMPDIR", "TMP") + " to a directory that you may write to")
 
+const inDir, outDir = "in", "out"
+
 // Dirs holds the directory of a command's inputs, and that of its outputs.
 type Dirs struct {
 	Err error // wraps ErrNoDirs if they could not be made; both are then NoDir
@@ -59,10 +61,10 @@ func (g *Guard) MakeDirs() *Dirs {
 }
 
 // In is the directory of inputs.
-func (d *Dirs) In() string { return d.path("in") }
+func (d *Dirs) In() string { return d.path(inDir) }
 
 // Out is the directory of outputs.
-func (d *Dirs) Out() string { return d.path("out") }
+func (d *Dirs) Out() string { return d.path(outDir) }
 
 func (d *Dirs) path(name string) string {
 	if d.Err != nil {

@@ -26,23 +26,29 @@ func (w *workRun) filesOf(dirs *job.Dirs, lease *client.Lease) jobFiles {
 		output: w.output, command: w.command, show: w.display.sayLost}
 }
 
-// lateDirs removes directories only once their attempt has ended. Until then the board may refuse the completion, and the client then
-// keeps the files.
+// lateDirs removes the directories of commands. If a result has files, that waits until the attempt has ended, because the board may
+// refuse the completion, and the client then keeps the files.
 type lateDirs struct {
 	releases sync.Map // by attemptID
 	removing sync.WaitGroup
 }
 
-// release calls the argument release at once if no result has files, and otherwise after the attempt of a result that has some. The
-// attempts of a batch end together.
+// release calls the argument release, now or later. The attempts of a batch end together.
 func (d *lateDirs) release(release func(), results ...client.ItemResult) {
+	mayBeLarge := false
 	for _, item := range results {
 		if item.Err == nil && len(item.Done.Attachments) > 0 {
 			d.releases.Store(attemptID{item.Lease.Key(), item.Lease.Attempt()}, release)
 			return
 		}
+		mayBeLarge = mayBeLarge || item.Err != nil || item.Lease.HasAttachments()
 	}
-	release()
+	if mayBeLarge { // the next job may need the room
+		release()
+		return
+	}
+	// Even empty directories can make their removal wait for the disk. So it runs while the completion is on its way.
+	d.removing.Go(release)
 }
 
 func (d *lateDirs) attemptEnded(at client.Attempt) {
