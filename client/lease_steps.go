@@ -211,7 +211,7 @@ func (s jobStep) compute(ctx context.Context, fn stepFunc) ([]byte, error) {
 	if s.lease != nil {
 		s.lease.stepsInPlay.Add(1)
 		defer s.lease.stepsInPlay.Add(-1)
-		defer s.lease.posts.EnterStep(s.name)()
+		defer s.lease.posts.EnterStep(ctx, s.name)()
 	}
 	result, err := fn(steps.InStep(ctx, s.name))
 	unfit, isUnfit := errors.AsType[*steps.ValueError](err)

@@ -35,7 +35,8 @@ func Post[T any](ctx context.Context, b *Board, key string, input T) error {
 
 // PostTo puts a new item into a queue such as "emails", and returns its key, which sorts by time. Two calls give two items.
 // In a job, pass the job's context. If the job runs again, it then gets the keys of its earlier posts, and does not repeat them.
-// A post belongs to a [Step] if the step's own goroutine makes it. [client.Board.PostTo] has the details, and takes options.
+// A post belongs to a [Step] that makes it or has started its goroutine.
+// [client.Board.PostTo] has the details, and takes options.
 func PostTo[T any](ctx context.Context, b *Board, queue string, input T) (key string, err error) {
 	posted, err := postTo(ctx, b, queue, input, &boardpb.Item{}, client.PostToOptions{})
 	return posted.GetKey(), err

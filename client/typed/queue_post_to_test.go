@@ -77,3 +77,61 @@ func TestAPostIgnoresAnInheritedJobOfAnotherCluster(t *testing.T) {
 	wantError(t, err, nil)
 	wantChildren(t, board, 1)
 }
+
+// inGoroutines calls fn two goroutines below the caller.
+func inGoroutines(fn func() (string, error)) (result string, err error) {
+	var outer, inner sync.WaitGroup
+	outer.Go(func() { inner.Go(func() { result, err = fn() }) })
+	outer.Wait()
+	inner.Wait()
+	return result, err
+}
+
+func TestTheGoroutinesOfAStepPostInThatStep(t *testing.T) {
+	t.Parallel()
+	board := boardtest.New(t)
+	wantError(t, typed.Post(t.Context(), board, "claims/parent", 0), nil)
+	opts := typed.WorkOptions{Pattern: "claims/parent", UntilEmpty: true}
+	wantError(t, typed.Work(t.Context(), board, opts, func(ctx context.Context, job *typed.Job[int]) (string, error) {
+		post := func() (string, error) {
+			return inGoroutines(func() (string, error) { return typed.PostTo(ctx, board, "claims/kids", "equal") })
+		}
+		_, err := typed.Step(ctx, job, "outer", func() (string, error) {
+			if _, err := typed.Step(ctx, job, "inner", post); err != nil || job.Attempt == 1 {
+				return "", errors.Join(err, errors.New("the first attempt fails"))
+			}
+			return post()
+		})
+		if err != nil || job.Attempt == 2 {
+			return "", errors.Join(err, errors.New("the second attempt fails"))
+		}
+		return post()
+	}), nil)
+	wantChildren(t, board, 3)
+}
+
+func TestAGoroutineThatIsOlderThanAStepPostsBesideIt(t *testing.T) {
+	t.Parallel()
+	board := boardtest.New(t)
+	wantError(t, typed.Post(t.Context(), board, "claims/parent", 0), nil)
+	opts := typed.WorkOptions{Pattern: "claims/parent", UntilEmpty: true}
+	wantError(t, typed.Work(t.Context(), board, opts, func(ctx context.Context, job *typed.Job[int]) (int, error) {
+		_, err := typed.Step(ctx, job, "earlier", func() (int, error) { return 0, nil })
+		wantError(t, err, nil)
+		start := make(chan struct{})
+		var beside sync.WaitGroup
+		beside.Go(func() {
+			<-start
+			_, err := typed.PostTo(ctx, board, "claims/kids", 1)
+			wantError(t, err, nil)
+		})
+		letItPost := sync.OnceFunc(func() { close(start); beside.Wait() })
+		_, err = typed.Step(ctx, job, "meanwhile", func() (int, error) { letItPost(); return 0, nil })
+		letItPost()
+		if job.Attempt == 1 {
+			return 0, errors.New("the first attempt fails")
+		}
+		return 0, err
+	}), nil)
+	wantChildren(t, board, 1)
+}

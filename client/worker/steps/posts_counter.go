@@ -3,9 +3,8 @@ package steps
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
-	"runtime/debug"
-	"strings"
 	"sync"
 
 	"raftboard/fsm/leaseinfo"
@@ -16,8 +15,21 @@ import (
 type PostCounter struct {
 	mu    sync.Mutex
 	calls map[string]int
-	steps map[string]string // the step that each goroutine is running
-	names map[string]bool   // those of the named posts
+	names map[string]bool // those of the named posts
+
+	running map[string]*runningStep // the innermost step that each goroutine runs itself, by the goroutine's id
+	labeled map[string]*runningStep // each step, by the label that its goroutines inherit
+}
+
+type runningStep struct {
+	name  string
+	outer *runningStep
+	ended bool
+}
+
+// within tells whether s is the step with this name, or lies inside it.
+func (s *runningStep) within(name string) bool {
+	return s != nil && (s.name == name || s.outer.within(name))
 }
 
 type stepKey struct{}
@@ -33,54 +45,60 @@ func StepIn(ctx context.Context) string {
 	return name
 }
 
-// EnterStep says that the posts of the calling goroutine belong to a step. InStep is not enough,
-// because the function of typed.Step gets no context of its own.
-func (c *PostCounter) EnterStep(name string) (leave func()) {
-	id := goroutineID()
-	outer := c.swapStep(id, name)
-	return func() { c.swapStep(id, outer) }
-}
-
-func (c *PostCounter) swapStep(id, name string) (outer string) {
+// EnterStep says that the posts of the calling goroutine, and of those that it starts from now on, belong to a step.
+// InStep is not enough, because the function of typed.Step gets no context of its own.
+func (c *PostCounter) EnterStep(ctx context.Context, name string) (leave func()) {
+	caller, label := callingGoroutine(), rand.Text()
+	setLabel(ctx, label)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.steps == nil {
-		c.steps = map[string]string{}
+	if c.running == nil {
+		c.running, c.labeled = map[string]*runningStep{}, map[string]*runningStep{}
 	}
-	outer = c.steps[id]
-	c.steps[id] = name
-	if name == "" {
-		delete(c.steps, id)
+	before := c.running[caller.id]
+	step := &runningStep{name: name, outer: cmp.Or(before, c.labeled[caller.label])}
+	c.running[caller.id], c.labeled[label] = step, step
+	return func() {
+		setLabel(ctx, caller.label)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		step.ended = true
+		c.running[caller.id] = before
+		if before == nil {
+			delete(c.running, caller.id)
+		}
 	}
-	return outer
-}
-
-// goroutineID takes the caller's number from the stack trace of a new goroutine, which ends with "created by f in goroutine 7".
-// The caller's own trace has it too, but printing that deep stack would take a tenth of a step's CPU time.
-func goroutineID() string {
-	trace := make(chan []byte, 1)
-	go func() { trace <- debug.Stack() }()
-	_, creator, _ := strings.Cut(string(<-trace), " in goroutine ")
-	return strings.Fields(creator)[0]
 }
 
 // Step is the name of the step in which the caller runs, or "".
 func (c *PostCounter) Step(ctx context.Context) string {
-	id := goroutineID()
+	caller, named := callingGoroutine(), StepIn(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return cmp.Or(c.steps[id], StepIn(ctx))
+	if own := c.running[caller.id]; own != nil {
+		return own.name
+	}
+	// The goroutine of a pool may outlive the step that has started it, or be given the context of another step.
+	starter := c.labeled[caller.label]
+	for starter != nil && starter.ended {
+		starter = starter.outer
+	}
+	agreesWithContext := named == "" || starter.within(named)
+	if starter != nil && agreesWithContext {
+		return starter.name
+	}
+	return named
 }
 
 // StepOfChildren implements [PostingJob.Step]. When a job posts children, the board needs the step to know whether a later attempt will
 // repeat the post.
-// A goroutine that a step has started cannot be told from any other goroutine. So while any step runs, a post outside a known step
+// A step may hand work to a goroutine that it has not started. So while any step runs, a post outside a known step
 // gets leaseinfo.OwnCheckpoint, which says that later attempts may skip it.
 func (c *PostCounter) StepOfChildren(ctx context.Context) string {
 	step := c.Step(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if step == "" && len(c.steps) > 0 {
+	if step == "" && len(c.running) > 0 {
 		return leaseinfo.OwnCheckpoint
 	}
 	return step

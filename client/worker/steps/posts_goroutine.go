@@ -1,0 +1,37 @@
+package steps
+
+import (
+	"context"
+	"runtime/debug"
+	"runtime/pprof"
+	"strings"
+)
+
+// stepLabel is the profiler label that marks the goroutines of a step. A label is all that a goroutine inherits from its creator.
+const stepLabel = "raftboard_step"
+
+type goroutine struct {
+	id    string
+	label string // the value of stepLabel, or ""
+}
+
+// callingGoroutine describes the caller from the stack trace of a new goroutine. That trace begins with the inherited labels, as in
+// "goroutine 8 [running] {raftboard_step: ABC}:", and ends with "created by f in goroutine 7".
+// The caller's own trace has both too, but printing that deep stack would take a tenth of a step's CPU time.
+func callingGoroutine() goroutine {
+	trace := make(chan []byte, 1)
+	go func() { trace <- debug.Stack() }()
+	header, frames, _ := strings.Cut(string(<-trace), "\n")
+	_, creator, _ := strings.Cut(frames, " in goroutine ")
+	_, labels, _ := strings.Cut(header, stepLabel+": ")
+	label, _, _ := strings.Cut(strings.TrimSuffix(labels, "}:"), ",")
+	return goroutine{id: strings.Fields(creator)[0], label: label}
+}
+
+// setLabel gives the calling goroutine the labels of ctx, and stepLabel unless its value is "".
+func setLabel(ctx context.Context, value string) {
+	if value != "" {
+		ctx = pprof.WithLabels(ctx, pprof.Labels(stepLabel, value))
+	}
+	pprof.SetGoroutineLabels(ctx)
+}
