@@ -124,6 +124,8 @@ type namedPost struct {
 	lease  *boardpb.LeaseRef
 	step   string // the name of the job's step that records the post, or ""
 	posted bool   // the step says that the board has taken the items
+
+	during []string // the job's steps that may have made the post in any attempt
 }
 
 func (b *Board) beginPost(ctx context.Context, to string, count int, opts PostToOptions, digest func() string) (*namedPost, error) {

@@ -24,6 +24,8 @@ type postRecord struct {
 	First  string   `json:"first,omitempty"`
 	Posted bool     `json:"posted"`
 	Keys   []string `json:"keys,omitempty"` // instead of those two, in the record of a post with a name
+	// During names the steps that may have made the post, although it is recorded outside them.
+	During []string `json:"during,omitempty"`
 }
 
 // batchKey marks the context of a job that has several items.
@@ -99,6 +101,7 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 		return err
 	}
 	p.step = steps.PostStepPrefix + steps.Hash(what, call)
+	p.during = job.During
 	return p.loadOrStore(inprocess.Patient(ctx))
 }
 
@@ -155,13 +158,36 @@ func (p *namedPost) load(ctx context.Context) (found bool, _ error) {
 			"give your own steps other names")
 	}
 	p.first, p.posted, p.keys = first, record.Posted, record.Keys
-	return true, nil
+	return true, p.checkDuring(ctx, record.During)
+}
+
+// checkDuring is given the steps that may have made an earlier attempt's equal post. If this attempt skips one of them, the new post
+// is either a repeat or another post. Nothing tells which, and a wrong choice would lose an item or double it, so it is refused.
+func (p *namedPost) checkDuring(ctx context.Context, earlier []string) error {
+	for names := range slices.Chunk(earlier, boardpb.MaxStepsAtOnce) {
+		stored, _, err := p.loop.b.Steps(ctx, &wirepb.StepsQuery{Key: p.lease.Key, Names: names, WithoutValues: true}, ReadOptions{})
+		if err != nil {
+			return err
+		}
+		for _, row := range stored.Steps {
+			if step := row.GetStep(); step.GetGeneration() != p.lease.Generation {
+				return refusePostTo(leaseinfo.FieldUnclearStep, fmt.Sprintf("nothing was posted, because this may or may not be a repeat of %s, "+
+					"which a thread of the job posted while the step %s ran, and that step is now skipped", p.key(0), step.GetName()),
+					"make the posts differ, or let each say which step it belongs to; then retry the item")
+			}
+		}
+	}
+	p.during = slices.Compact(slices.Sorted(slices.Values(slices.Concat(earlier, p.during))))
+	if len(p.during) <= len(earlier) {
+		return nil
+	}
+	return p.store(WithIdempotencyKey(ctx, ""))
 }
 
 func (p *namedPost) store(ctx context.Context) error {
 	record := postRecord{Keys: p.keys}
 	if p.keys == nil {
-		record = postRecord{First: p.first.String(), Posted: p.posted}
+		record = postRecord{First: p.first.String(), Posted: p.posted, During: p.during}
 	}
 	value, _ := json.Marshal(record) // strings and a bool cannot fail
 	op := &boardpb.StoreSteps{Key: p.lease.Key, Generation: p.lease.Generation, Steps: []*boardpb.StepValue{{Name: p.step, Value: value}}}

@@ -57,6 +57,10 @@ const (
 // may be about to do. Send the post again in a moment.
 const FieldCatchingUp = "catching_up"
 
+// FieldUnclearStep refuses a post without a key that may or may not repeat one of an earlier attempt, because a step that is
+// now skipped may have made that one.
+const FieldUnclearStep = "unclear_step"
+
 // RefusesChildForGood tells whether an answer is one of those refusals. Every further attempt would get it too, so the
 // job's item should be parked.
 func RefusesChildForGood(r *boardpb.Result) bool {

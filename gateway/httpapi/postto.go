@@ -14,9 +14,10 @@ import (
 
 // toQueue has the members of a post whose keys the node generates.
 type toQueue struct {
-	To            *string `json:"to" doc:"Instead of key: a queue, such as emails. Each item gets a new key below it, which sorts by time."`
-	Call          string  `json:"call" doc:"With to and lease: a text that tells this post from the job's equal ones, such as its number. A later attempt that sends it with the same items gets the same keys, and posts nothing."`
-	RepostRemoved bool    `json:"repost_removed" doc:"With call: post an item again if it was removed since an earlier attempt posted it."`
+	To            *string  `json:"to" doc:"Instead of key: a queue, such as emails. Each item gets a new key below it, which sorts by time."`
+	Call          string   `json:"call" doc:"With to and lease: a text that tells this post from the job's equal ones, such as its number. A later attempt that sends it with the same items gets the same keys, and posts nothing."`
+	During        []string `json:"during" doc:"With call: the running steps of your job that may be making this post, if you cannot tell. An attempt that skips one of them is refused an equal post, which may or may not be a repeat."`
+	RepostRemoved bool     `json:"repost_removed" doc:"With call: post an item again if it was removed since an earlier attempt posted it."`
 }
 
 // post sends the items to the queue in.To. held is the lease of the job that posts them, or nil.
@@ -30,13 +31,9 @@ func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, sing
 		return nil, badRequest("to", "leave them out; to repeat the request safely, send the header Idempotency-Key",
 			"with to, every key is new, so skip_existing, accept_identical and backlog do not apply")
 	case held != nil:
-		job := jobOf(held, op)
-		if in.Call != "" {
-			job.Call = func(context.Context, string) (string, error) { return in.Call, nil }
-		}
-		ctx = steps.WithPostingJob(ctx, job)
+		ctx = withCall(ctx, jobOf(held, op.Step), in.Call, in.During)
 	case in.Call != "":
-		return nil, badRequest("call", "add ?lease=$RAFTBOARD_LEASE; outside a job, send the header Idempotency-Key instead", "call needs the lease of a job")
+		return nil, callNeedsLease()
 	}
 	keys, res, err := q.board.PostTo(ctx, *in.To, op.Items, client.PostToOptions{RepostRemoved: in.RepostRemoved, Child: op.Children})
 	return postedKeys(keys, res, err, single)
@@ -54,12 +51,25 @@ func (in toQueue) postNamed(q *request, name string, op *boardpb.Enqueue, held *
 	case in.To != nil:
 		queue = *in.To
 	}
-	keys, res, err := q.board.PostNamed(steps.WithPostingJob(q.ctx, jobOf(held, op)), name, queue, op.Items)
+	keys, res, err := q.board.PostNamed(steps.WithPostingJob(q.ctx, jobOf(held, op.Step)), name, queue, op.Items)
 	return postedKeys(keys, res, err, single)
 }
 
-func jobOf(held *lease.Handle, op *boardpb.Enqueue) *steps.PostingJob {
-	return &steps.PostingJob{Lease: held.Ref(), Loop: held.Loop, Step: func(context.Context) string { return op.Step }}
+func jobOf(held *lease.Handle, step string) *steps.PostingJob {
+	return &steps.PostingJob{Lease: held.Ref(), Loop: held.Loop, Step: func(context.Context) string { return step }}
+}
+
+// withCall returns the context for a post of a job. call is the name under which a later attempt repeats it, or "".
+func withCall(ctx context.Context, job *steps.PostingJob, call string, during []string) context.Context {
+	if call != "" {
+		job.Call = func(context.Context, string) (string, error) { return call, nil }
+		job.During = during
+	}
+	return steps.WithPostingJob(ctx, job)
+}
+
+func callNeedsLease() error {
+	return badRequest("call", "add ?lease=$RAFTBOARD_LEASE; outside a job, send the header Idempotency-Key instead", "call needs the lease of a job")
 }
 
 // isEarly tells whether the board has refused a new child only for now.

@@ -44,6 +44,46 @@ func TestAPostToAQueueThatIsSentAgainToAnotherNodeGetsTheSameKeys(t *testing.T) 
 	})
 }
 
+func TestALaterAttemptOfAModelPostsNothingTwice(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		const input = `{"to":"claims/kids","items":[{"text":"equal"}]}`
+		c.post("parent")
+		for range 2 {
+			lease := c.call(200, "POST /claims", `{"key":"claims/parent"}`).text("lease")
+			c.call(200, "POST /tools/bb_post?call=1&lease="+lease, input)
+			c.call(200, "POST /tools/bb_post?call=2&lease="+lease, input)
+			c.call(200, "POST /items/release", `{"key":"claims/parent"}`)
+			c.call(409, "POST /tools/bb_post?call=3&lease="+lease, input)
+		}
+		c.call(400, "POST /tools/bb_post?call=1", input)
+		c.call(200, "POST /items/cancel", `{"pattern":"claims/kids/*"}`).want(`{"changed":2}`)
+	})
+}
+
+func TestAPostIsRefusedIfASkippedStepMayHaveMadeItInAnyAttempt(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		var lease string
+		begin := func() { lease = c.call(200, "POST /claims", `{"key":"claims/parent"}`).text("lease") }
+		end := func() { c.call(200, "POST /items/release", `{"key":"claims/parent"}`) }
+		post := func(status int, during string) *reply {
+			return c.call(status, "POST /items?lease="+lease, `{"to":"claims/kids","value":1,"call":"1","during":[`+during+`]}`)
+		}
+		c.post("parent")
+		begin()
+		post(200, `"a"`).want(`{"posted":1}`)
+		end()
+		begin()
+		post(200, `"b"`).want(`{"existing":1}`)
+		c.call(200, "POST /claims/"+lease+"/steps", `{"steps":[{"name":"b","value":0}]}`)
+		post(200, `"b"`).want(`{"existing":1}`)
+		end()
+		begin()
+		post(400, "").want(`{"field":"unclear_step"}`)
+	})
+}
+
 func TestALaterAttemptGetsTheKeysOfItsEarlierPosts(t *testing.T) {
 	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {

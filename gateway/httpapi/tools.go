@@ -42,6 +42,9 @@ type runToolInput struct {
 	Name    string   `path:"name"`
 	Input   verbatim `body:"input" doc:"The input that the model gave. The tool tells the model what is wrong with it."`
 	NewsRev *uint64  `query:"news_rev" doc:"The news_rev of your last answer, if several agents share your name. The default is the read position of that name."`
+	Lease   *string  `query:"lease" doc:"For bb_post with to: the handle of the job whose model makes the call. It posts only while you hold that lease."`
+	Call    string   `query:"call" doc:"With lease: as in POST /items, so that a later attempt of the job posts nothing twice."`
+	During  []string `query:"during" doc:"With call: as in POST /items."`
 	inLoop
 }
 
@@ -49,9 +52,18 @@ func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
 	if err := toolset.CheckSize(in.Input); err != nil {
 		return nil, err
 	}
+	ctx := q.ctx
+	switch held, err := q.parseLease(in.Lease); {
+	case err != nil:
+		return nil, err
+	case held != nil:
+		ctx = withCall(ctx, jobOf(held, ""), in.Call, in.During)
+	case in.Call != "":
+		return nil, callNeedsLease()
+	}
 	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, NewsRev: in.NewsRev, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
 	agent.Renew = true // a model cannot send heartbeats
-	seen, err := agent.WithNews(q.ctx, in.Name, in.Input, func(ctx context.Context) (*client.Observation, error) {
+	seen, err := agent.WithNews(ctx, in.Name, in.Input, func(ctx context.Context) (*client.Observation, error) {
 		return t.catalog.Call(ctx, agent, in.Name, in.Input)
 	})
 	if errors.Is(err, client.ErrNeedsLoop) {

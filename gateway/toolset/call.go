@@ -13,6 +13,7 @@ import (
 	"raftboard/client/modeltext"
 	"raftboard/client/partway"
 	"raftboard/client/tooldef"
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonscan"
 )
@@ -71,7 +72,7 @@ func CheckSize(input []byte) error {
 }
 
 // forHost reports whether a refusal is one that the model cannot act on. Such a refusal is about the cluster,
-// the credential, the idempotency key, or the caller's loop (its session on the board).
+// the credential, the idempotency key, the code of a job, or the caller's loop (its session on the board).
 func forHost(r *boardpb.Result) bool {
 	switch r.Code {
 	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_READ_TIMEOUT, boardpb.Code_CODE_INTERNAL, boardpb.Code_CODE_UNAUTHENTICATED,
@@ -79,7 +80,7 @@ func forHost(r *boardpb.Result) bool {
 		return true
 	}
 	refusesLoop := r.Loop != "" && r.Code != boardpb.Code_CODE_UNSPECIFIED && r.Key == ""
-	return r.Field == "loop" || refusesLoop
+	return r.Field == "loop" || r.Field == leaseinfo.FieldUnclearStep || refusesLoop
 }
 
 // Explain words an error of Call for the model. It is for interfaces such as MCP, where no program

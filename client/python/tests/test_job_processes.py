@@ -100,8 +100,8 @@ def test_their_equal_posts_give_one_item_each_in_every_attempt(board, temporary,
 
 
 def test_a_command_that_cannot_count_its_posts_makes_none(options, board, python_environment, tmp_path):
+    script = f"import raftboard; raftboard.connect(**{options}).post_to('claims/child', 1)"
     with board.claim("claims/parent") as lease:
-        script = f"import raftboard; raftboard.connect(**{options}).post_to('claims/child', 1, lease={lease.handle!r})"
         job = {"KEY": lease.key, "LEASE": lease.handle, "BOARD": options["board"], "IN": str(tmp_path / "absent/in")}
         environment = python_environment | {f"RAFTBOARD_{name}": value for name, value in job.items()}
         ended = subprocess.run([sys.executable, "-c", script], env=environment, capture_output=True, text=True)

@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 import multiprocessing
+import operator
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -218,12 +219,152 @@ def test_a_forked_process_posts_once(board):
     assert posted(board) == [1]
 
 
-def test_a_program_of_work_is_told_to_adopt_its_lease(board, node, options, python_environment):
-    flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--max-attempts=1"
-    job = sys.executable, "-c", "import raftboard; raftboard.connect().post_to('claims/child', 1)"
-    command = node.binary, "work", "claims/a", *flags, "--", *job
+PROGRAM = """
+import os, sys, raftboard
+from concurrent.futures import ThreadPoolExecutor
+board = raftboard.connect()
+board.post_to("claims/child", 1)
+board.call_tool("bb_post", {"to": "claims/child", "items": [{"text": "a"}]})
+with ThreadPoolExecutor() as pool:
+    pool.submit(board.post_to, "claims/child", 1, child=True).result()
+    with board.adopt() as lease:
+        board.post_to("claims/child", 1)
+        pool.submit(board.post_to, "claims/child", 1).result()
+        with board.claim("claims/b"):
+            for post in board.post_to, lambda *args: pool.submit(board.post_to, *args).result():
+                try:
+                    post("claims/child", "of which job?")
+                except ValueError:
+                    pass
+        sys.exit(os.environ["RAFTBOARD_ATTEMPT"] != "2")
+"""
+
+
+def test_a_program_of_work_posts_as_its_only_job(board, node, options, python_environment):
+    flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--max-attempts=2"
+    command = node.binary, "work", "claims/a", *flags, "--retry-after=1ms", "--", sys.executable, "-c", PROGRAM
     worker = subprocess.run(command, env=python_environment, capture_output=True, text=True, timeout=120)
-    assert "board.adopt()" in worker.stderr and posted(board) == []
+    assert worker.returncode == 0, worker.stderr
+    assert sorted(str(entry.value) for entry in board.entries("claims/child/*")) == [*"1111", "a"]
+
+
+BB_POST = "bb_post", {"to": "claims/child", "items": [{"text": "equal"}]}
+
+
+def test_a_model_posts_as_a_program_does(board):
+    def job(lease):
+        lease.board.call_tool(*BB_POST)
+        lease.step("first", lease.board.call_tool, *BB_POST)
+        board.call_tool(*BB_POST, lease=lease)
+        assert lease.attempt > 1
+        lease.step("second", lease.board.call_tool, *BB_POST)
+        with pytest.raises(ValueError, match=r"lease\.board"):
+            board.call_tool(*BB_POST)
+        board.call_tool(*BB_POST, lease="")
+
+    board.work("claims/a", job, max_attempts=2, **AGAIN)
+    assert posted(board) == ["equal"] * 5
+
+
+# A pool's thread does not know whether it works for a running step.
+
+UNPLACED = {
+    "program": lambda lease, value: lease.board.post_to("claims/child", value),
+    "child": lambda lease, value: lease.board.post_to("claims/child", value, child=True),
+    "model": lambda lease, value: lease.board.call_tool("bb_post", {"to": "claims/child", "items": [{"text": value}]}),
+}
+
+
+def parked_for(board, job):
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/a", job, max_attempts=5, **AGAIN)
+    (item,) = board.results("claims/a", unfinished=True)
+    return item.attempts, item.reason
+
+
+@pytest.mark.parametrize("post", UNPLACED.values(), ids=UNPLACED)
+def test_steps_post_through_a_pool(board, in_pool, post):
+    def job(lease):
+        lease.step("first", in_pool, post, lease, "a")
+        assert lease.attempt > 1
+        lease.step("second", in_pool, post, lease, "b")
+
+    board.work("claims/a", job, **AGAIN)
+    assert posted(board) == ["a", "b"]
+
+
+@pytest.mark.parametrize("post", UNPLACED.values(), ids=UNPLACED)
+def test_a_post_is_not_taken_for_one_that_a_skipped_step_may_have_made(board, in_pool, post):
+    def job(lease):
+        lease.step("first", in_pool, post, lease, "equal")
+        assert lease.attempt > 1
+        lease.step("second", in_pool, post, lease, "equal")
+
+    def corrected(lease):
+        lease.step("first", pytest.fail)
+        lease.step("second", post, lease, "equal")
+
+    attempts, reason = parked_for(board, job)
+    assert attempts == 2 and "the step first" in reason
+    board.retry("claims/a")
+    board.work("claims/a", corrected, **ONCE)
+    assert posted(board) == ["equal"] * 2
+
+
+def test_a_client_from_an_outer_step_does_not_know_the_inner_ones(board, in_pool):
+    def outer(lease):
+        post = lease.board.post_to
+        lease.step("first", in_pool, post, "claims/child", 1)
+        assert lease.attempt > 1
+        lease.step("second", in_pool, post, "claims/child", 1)
+
+    assert "the step first" in parked_for(board, lambda lease: lease.step("outer", outer, lease))[1]
+
+
+def test_a_post_beside_the_step_of_another_thread_is_refused_at_once(board, in_pool):
+    def job(lease):
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(lease.step, "other", in_pool, lambda: lease.board.post_to("claims/child", 1)).result()
+
+    attempts, reason = parked_for(board, job)
+    assert attempts == 1 and "the step 'other'" in reason and posted(board) == []
+
+
+def test_the_tasks_of_a_batch_post_beside_its_steps(options, board):
+    async def beside_a_step(lease):
+        async def meanwhile():
+            began.set()
+            await has_posted.wait()
+
+        began, has_posted = asyncio.Event(), asyncio.Event()
+        step = asyncio.create_task(lease.step("meanwhile", meanwhile))
+        step.add_done_callback(lambda _: began.set())
+        await began.wait()
+        await lease.board.post_to("claims/child", lease.key)
+        has_posted.set()
+        await step
+
+    async def main():
+        async with raftboard.connect_async(**options) as client:
+            for _ in range(2):
+                async with client.claim_batch("claims/*", 2) as leases:
+                    await asyncio.gather(*map(beside_a_step, leases))
+
+    asyncio.run(main())
+    assert posted(board) == JOBS
+
+
+@pytest.mark.parametrize("step_is_in_pool", [False, True])
+def test_a_wait_in_the_pool_of_a_step_is_refused(board, in_pool, monkeypatch, step_is_in_pool):
+    def job(lease):
+        step = lease.step, "outer", in_pool, lease.wait_for, "inner", []
+        with ThreadPoolExecutor(1) as pool:
+            return pool.submit(*step).result() if step_is_in_pool else operator.call(*step)
+
+    if step_is_in_pool:
+        monkeypatch.setattr(raftboard._waits, "TELL_AFTER", 0)
+    attempts, reason = parked_for(board, job)
+    assert attempts == 1 and "may be inside the step 'outer'" in reason
 
 
 # On any Python, a pool's thread is outside the job that has started it.

@@ -9,9 +9,8 @@ def test_the_processes_of_a_command_post_once_each(board, node, options, python_
     monkeypatch.setenv("PYTHONPATH", python_environment["PYTHONPATH"])
     script = """
 import os, subprocess, sys
-post = "import raftboard\\nwith raftboard.connect().adopt() as lease: lease.board.post_to('claims/child', 1)"
 for _ in range(2):
-    subprocess.check_call([sys.executable, "-c", post])
+    subprocess.check_call([sys.executable, "-c", "import raftboard; raftboard.connect().post_to('claims/child', 1)"])
 sys.exit(os.environ["RAFTBOARD_ATTEMPT"] != "2")
 """
     board.post("claims/parent", 1)

@@ -201,7 +201,7 @@ export class Attempt {
     const query = path === "tools/bb_view" ? { loop: this.slot.loop } : {}; // A view tells jobs apart only by the id of their loop.
     // The first call starts at the board's read position, or at the start of this attempt if that is earlier.
     const rev = this.#newsRev || Math.min(this.#beganRev, (await session.send("GET", "news", { signal: call.signal })).after_rev);
-    const answer = await session.send("POST", path, { ...call, query: { ...query, news_rev: rev } });
+    const answer = await session.send("POST", path, { ...call, query: { ...call.query, ...query, news_rev: rev } });
     this.#newsRev = Math.max(this.#newsRev, answer.news_rev ?? 0);
     return answer;
   }

@@ -7,7 +7,7 @@ import { readCounts } from "./counts.js";
 import { deleteMatching, warnOfKeysBelow } from "./deleting.js";
 import { failure, hasCode, Permanent, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
-import { refuseLostGetters } from "./getters.js";
+import { isObject, refuseLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
 import { checkHidden } from "./hidden-files.js";
 import { rethrowWithMethod, rethrowWithOptions, rethrowWithVersion, withHint } from "./hints.js";
@@ -764,7 +764,8 @@ export class Board {
   }
 
   async #callTool(name: string, body: unknown, given?: AbortSignal): Promise<string> {
-    const guessed = this.#guessedAgent();
+    const postsWithoutKeys = name === "bb_post" && isObject(body) && Boolean(body.to);
+    const guessed = postsWithoutKeys ? this.#guessedAttempt() : this.#guessedAgent();
     if (guessed) {
       // A model's library hands a tool's error to the model, so the job would go on without its tools.
       this.#session.warnSeldom("tools", OWN_TOOLS);
@@ -777,9 +778,21 @@ export class Board {
     if (!this.#namedAgent && !attempt) this.#ownAgent ??= `typescript-${randomName()}`;
     const headers = { ...this.#origin(attempt), "raftboard-agent": this.#namedAgent ?? attempt?.actAsAgent() ?? this.#ownAgent ?? "" };
     const path = `tools/${name}`;
-    const call = { body, headers, signal, waitMs: LONGEST_WAIT_MS, forModel: true };
     const ofJob = !this.#namedAgent && attempt;
-    return (await (ofJob ? attempt.callTool(path, call) : this.#session.send("POST", path, call))).text;
+    const send = async (query?: Call["query"]): Promise<string> => {
+      const call = { body, query, headers, signal, waitMs: LONGEST_WAIT_MS, forModel: true };
+      return (await (ofJob ? attempt.callTool(path, call) : this.#session.send("POST", path, call))).text;
+    };
+    return postsWithoutKeys ? this.#betweenWaits({}, async () => send(await this.#nameToolPost(body, signal))) : send();
+  }
+
+  /** Names a model's post without keys as that of a program is named, so that a later attempt of its job posts nothing twice. */
+  async #nameToolPost(input: unknown, signal?: AbortSignal): Promise<Call["query"]> {
+    const { lease, step } = await this.#poster("tools", { signal }).catch((error: unknown) => {
+      if (error instanceof Permanent) this.#attempt()?.complain(error.message); // A model's library would swallow the error.
+      throw error;
+    });
+    return lease ? { lease, call: nameCall(lease, { input }, step) } : {};
   }
 
   /** Frees the locks, claims and idempotency keys of this client, which otherwise expire. A process can exit without it. */

@@ -152,6 +152,21 @@ describe("in a job, the outer client", { concurrency: 4, timeout: 120_000 }, () 
     assert.deepEqual(await board.keys("claims/part/*"), [await board.result("claims/parent"), "claims/part/keyed"]);
   });
 
+  test("is not needed by a model, whose equal posts count once each in every attempt", async () => {
+    const { board } = await freshBoard(node);
+    await board.post("claims/parent", 1);
+    const job = async ({ board: own, step, attempt }: Job) => {
+      const tools = await own.tools();
+      const post = async () => tools.bb_post?.execute({ to: "claims/part", items: [{ text: "a part" }] });
+      await step("first", post);
+      await Promise.all([post(), post()]);
+      assert.ok(attempt > 1);
+      await step("second", post);
+    };
+    await board.work("claims/*", job, quickly);
+    assert.equal((await board.keys("claims/part/*")).length, 4);
+  });
+
   test("parks the item for a call of its tools, whose error a model's library would swallow", async () => {
     const { board } = await freshBoard(node);
     const tools = await board.tools();

@@ -32,6 +32,8 @@ type PostingJob struct {
 	Call func(ctx context.Context, digest string) (string, error)
 	// Step names the step in which the caller runs, or returns "".
 	Step func(ctx context.Context) string
+	// During names the running steps that may be making the post, if the caller cannot tell.
+	During []string
 	// TakeName reserves the name of a post for the rest of the attempt, or returns ErrNameTaken. If it is nil, the job itself
 	// must see to that.
 	TakeName func(name string) (giveBack func(), _ error)

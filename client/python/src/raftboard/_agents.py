@@ -3,12 +3,13 @@
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, Literal
 
 from ._engine import log
 from ._errors import Error, LeaseLost, NotFound
 from ._inbox import _Attempt, _job, acting_job
 from ._lease import ItemGrant
+from ._posting import between_waits, identify, job_of_post, posting_as
 from ._records import Object, Result, SharedFile, encode
 from ._request import Request, get, post
 from ._search import SearchCalls
@@ -126,16 +127,27 @@ class AgentCalls(SearchCalls):
         """Return the name, description and input_schema of each tool for a model."""
         return list((await self._send(get("tools", toolsets=",".join(toolsets) or None)))["tools"])
 
-    async def call_tool(self, name: str, arguments: Mapping[str, Any], *, lease: ItemGrant | None = None) -> str:
+    async def call_tool(
+        self, name: str, arguments: Mapping[str, Any], *, lease: ItemGrant | Literal[""] | None = None
+    ) -> str:
         """Run a model's tool call, and return the text for the model as `memory` does.
 
         In a worker's job, call it on `lease.board`, or pass the `lease`. The call is then made as that job's own agent,
-        from any thread or task.
+        from any thread or task. `bb_post` with `to` follows the rules of `post_to`, also for `lease=""`.
         """
         waits = name in ("mem_wait", "swarm_wait") or arguments.get("command") == "wait" or arguments.get("wait")
         searches = name == "bb_search" or arguments.get("about")
         wait = LONGEST_TOOL_WAIT if waits else self._search_wait if searches else 0
-        return await self._observe(Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait), lease)
+        request = Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait)
+        client = posting_as(self, lease)
+        if name != "bb_post" or not arguments.get("to"):
+            return await client._observe(request, lease or None)
+        job = job_of_post(client)
+        async with between_waits(client):
+            if job.handle:
+                call, during = identify(self._session, job, {"input": dict(arguments)})
+                request = replace(request, query={"lease": job.handle, "call": call, "during": during})
+            return await client._observe(request, lease or None)
 
     async def _send_as_agent(self, request: Request, lease: ItemGrant | None = None) -> Object:
         """Send a request as the agent of the caller's job if that has one, and otherwise as the client's agent."""

@@ -565,7 +565,7 @@ class _AgentInLoop:
             # A tool can end the item, so a step can no longer skip the read which checks that the lease holds.
             hold.steps.knows_all = False
         # A view tells the jobs of one name apart only by the id of their loop.
-        query = {"loop": self.claim._slot_loop} if request.path == "tools/bb_view" else {}
+        query = request.query | ({"loop": self.claim._slot_loop} if request.path == "tools/bb_view" else {})
         request = replace(request, job_agent=self.claim.nonce, query=query)
         send = self.claim.session.send
         if not request.path.startswith("tools/"):

@@ -5,12 +5,13 @@ serves several jobs keeps those of its first. So a `Job` names its lease itself.
 """
 
 import sys
+import threading
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field
 
 from ._holding import Hold
-from ._origin import Origin, origins_on, own_origins, replacing_origins, working_on
+from ._origin import Origin, origins_on, own_origins, replacing_origins, running_origins, working_on
 from ._step_ledger import StepCall, enclosing_calls
 
 
@@ -22,16 +23,17 @@ class _HeldOrigin(Origin):
     """
 
     hold: Hold
+    batch: Sequence[Hold]  # It and the leases that were claimed with it.
 
 
 def hold_of(origin: Origin) -> Hold | None:
     return origin.hold if isinstance(origin, _HeldOrigin) else None
 
 
-def _origin_of(hold: Hold, *, alone: bool) -> Origin:
+def _origin_of(hold: Hold, batch: Sequence[Hold]) -> Origin:
     board, incarnation = hold.session.config.board, hold.session.incarnation
     may_be_deep = hold.depth > 0 or hold.adopted  # An adopted lease does not know its depth.
-    return _HeldOrigin(hold.name, board, incarnation, deep=may_be_deep, alone=alone, hold=hold)
+    return _HeldOrigin(hold.name, board, incarnation, deep=may_be_deep, alone=len(batch) == 1, hold=hold, batch=batch)
 
 
 def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
@@ -42,7 +44,7 @@ def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
     deeper only because it shared a batch with a deeper item.
     """
     hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
-    return working_on(_origin_of(hold, alone=len(holds) == 1)) if hold else nullcontext()
+    return working_on(_origin_of(hold, holds)) if hold else nullcontext()
 
 
 def holds_behind() -> Iterator[Hold]:
@@ -75,9 +77,27 @@ def place_in(hold: Hold) -> PlaceInJob:
     return PlaceInJob(steps, *_graph_task([hold] if hold in holds_behind() else []))
 
 
+def is_in_job(hold: Hold) -> bool:
+    """Whether the caller has the context of this lease's job. Without a job or a `with` block, the main thread has."""
+
+    def is_its(origin: Origin) -> bool:
+        return isinstance(origin, _HeldOrigin) and hold in origin.batch
+
+    if any(map(is_its, own_origins())):
+        return True
+    return threading.current_thread() is threading.main_thread() and not any(map(is_its, running_origins()))
+
+
+def steps_it_may_serve(hold: Hold) -> list[StepCall]:
+    """Return the running steps of this lease, if the caller is a thread or task that cannot know which it works for."""
+    if not (running := hold.steps.running()) or place_in(hold) != PlaceInJob():
+        return []
+    has_outlived_step = any(map(hold.steps.owns, enclosing_calls.get()))
+    return running if has_outlived_step or not is_in_job(hold) else []
+
+
 def may_serve_step(hold: Hold) -> bool:
-    """Whether a step of this lease runs, and the caller is a thread or task that cannot know if it works for that."""
-    return bool(hold.steps.running()) and hold not in holds_behind()
+    return bool(steps_it_may_serve(hold))
 
 
 def _open_calls() -> Iterator[StepCall]:
@@ -113,9 +133,16 @@ class Job:
         own = place_in(self.hold) if self.hold else place_of_caller()
         return own if own.steps or own.graph_task else self.handed_over_in
 
+    def steps_in_doubt(self) -> list[StepCall]:
+        """Return the running steps that the caller may work for, although `place` does not say so."""
+        if not self.hold or self.handed_over_in.graph_task:
+            return []
+        around = self.handed_over_in.steps
+        return [call for call in steps_it_may_serve(self.hold) if call.inside[: len(around)] == around]
+
     def as_origin(self) -> AbstractContextManager[None]:
         """Make the requests inside the block count as this job's work."""
         if not self.hold:
             return replacing_origins()
         is_mere_lock = not (self.hold.is_item or self.hold.adopted)
-        return nullcontext() if is_mere_lock else replacing_origins(_origin_of(self.hold, alone=True))
+        return nullcontext() if is_mere_lock else replacing_origins(_origin_of(self.hold, [self.hold]))

@@ -86,8 +86,8 @@ def is_running(origin: Origin) -> bool:
     return origin in _running
 
 
-def has_running_job(board: str, incarnation: str) -> bool:
-    return any(origin.is_on(board, incarnation) for origin in _running.copy())
+def running_origins() -> set[Origin]:
+    return _running.copy()
 
 
 def own_origins() -> tuple[Origin, ...]:

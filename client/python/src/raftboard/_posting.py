@@ -3,6 +3,7 @@
 Each of a job's calls of `post_to` gets a name that is the same in every attempt. When a later attempt repeats a call,
 the board recognizes the name, and returns the same item instead of a new one. So a post must say whose it is, through
 `lease.board` or `lease=`. The caller's context only decides whether a post that does not say so is refused.
+A process that `raftboard work` has started has just one job, so its posts need not say so.
 
 An *origin* is an item that the calling code works on. A *hold* is this process's record of a lease, and a *handle* is
 the string that names a lease. A job that `raftboard work` has started inherits its handle in the setting LEASE.
@@ -27,7 +28,7 @@ from ._errors import Error, LeaseLost, UnknownOutcome, checked
 from ._holding import Hold, listed_holds
 from ._job_context import Job, hold_of, holds_behind, may_serve_step, place_of_caller
 from ._lease import ItemGrant
-from ._origin import has_running_job, is_running, origins_on
+from ._origin import Origin, is_running, origins_on, running_origins
 from ._records import Object, Result, decode, encode, given
 from ._request import Request
 from ._results import ResultWaitCalls, deadline_after
@@ -64,7 +65,7 @@ class PostCalls(ResultWaitCalls):
         The options are those of `post`. A job calls it on `lease.board`, or passes its `lease` or that lease's handle.
         If the job runs again, it then gets the same keys for the same values, and posts nothing twice.
         Any other call raises ValueError inside a job, and in all threads but the main one while a job runs.
-        Pass `lease=""` there for a post of no job.
+        Pass `lease=""` there for a post of no job. Under `raftboard work`, every post is that of the process's job.
 
         >>> board.add_namespace("emails/**", "leased")
         >>> key = board.post_to("emails", {"to": "ann"})
@@ -144,10 +145,11 @@ class PostCalls(ResultWaitCalls):
             # The caller's key makes such a name needless. But the key may come from an earlier post that got no answer.
             # The request must then be the same as before, with that post's lease and call.
             handle, call = session.unanswered_posts.get(idempotency_key, (job.handle if needs_lease else "", None))
+            during = None  # It was recorded with that post.
         else:
             handle = job.handle
-            call = name_call(session, job, body) if handle and name is None else None
-        body |= given(name=name, call=call, repost_removed=needs_result or None)
+            call, during = identify(session, job, body) if handle and name is None else (None, None)
+        body |= given(name=name, call=call, during=during, repost_removed=needs_result or None)
         if child:
             body |= child_members(session, job)
         request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
@@ -179,7 +181,16 @@ class PostCalls(ResultWaitCalls):
 # A post names its enclosing step. It sends this name instead if a later run may skip the post, but the step is unknown.
 _OWN_CHECKPOINT = "*"
 # Every attempt would meet these.
-_LASTING_REFUSALS = ("not_child", "changed_child", "used_child", "mixed_pattern", "differing_run", "repeated_name")
+_LASTING_REFUSALS = (
+    "not_child",
+    "changed_child",
+    "used_child",
+    "mixed_pattern",
+    "differing_run",
+    "repeated_name",
+    "unclear_step",
+)
+_SAY_THE_STEP = "post inside a step that this thread runs, or read lease.board in the step and pass it to the thread"
 
 
 class _Calls:
@@ -219,14 +230,17 @@ def job_of_post(client: Client) -> Job:
     if client._job:
         return client._job
     board = client._session.config.board, client._session.incarnation
-    origin = next(origins_on(*board), None)
-    may_serve_job = threading.current_thread() is not threading.main_thread() and has_running_job(*board)
-    if not (origin or may_serve_job):
+    around = list(origins_on(*board))
+    possible = around.copy()
+    if threading.current_thread() is not threading.main_thread():
+        possible += (origin for origin in running_origins() if origin.is_on(*board))
+    if not possible:
         return Job()
-    if not origin or hold_of(origin):
+    if around and all(map(_is_inherited, possible)):
+        handle = setting(None, "LEASE")
+        return Job(handle, _hold_with(client._session, handle))
+    if any(map(hold_of, possible)):
         way = "call it on lease.board, as in lease.board.post_to(queue, value)"
-    elif origin.alone:  # `raftboard work` has started this process.
-        way = "call it on lease.board, inside `with board.adopt() as lease:`"
     else:
         way = "pass the `lease` of one of the batch's items as lease="
     error = ValueError(
@@ -236,6 +250,14 @@ def job_of_post(client: Client) -> Job:
     for hold in holds_behind():
         hold.unfit_values.append(error)  # Every attempt would meet it, so a job that fails with it is parked.
     raise error
+
+
+def _is_inherited(origin: Origin) -> bool:
+    """Whether this is the one item for which `raftboard work` has started the process."""
+    handle = setting(None, "LEASE")
+    if hold := hold_of(origin):
+        return bool(hold.grant.get("lease") == handle)
+    return origin.alone or bool(handle)  # A process of a batch may name one item.
 
 
 def parent_of_post(client: Client) -> Job:
@@ -277,6 +299,8 @@ async def between_waits(client: Client) -> AsyncIterator[None]:
         yield
         failed = False
     except Error as error:
+        if error.json.get("field") == "unclear_step":
+            error.hint = error.json["hint"] = f"make the posts differ, or {_SAY_THE_STEP}; then retry the item"
         if error.json.get("field") in _LASTING_REFUSALS:
             hold.unfit_values.append(error)  # The item is parked if the job fails with this error.
         raise
@@ -302,7 +326,28 @@ def was_ended_by(job: Job) -> bool:
     return bool(job.hold and (job.hold.ended or job.hold.ending))
 
 
-def name_call(session: Session, job: Job, body: Object) -> str:
+def identify(session: Session, job: Job, body: Object) -> tuple[str, list[str] | None]:
+    """Return the `call` and `during` of a post, by which the board recognizes it in a later attempt.
+
+    A pool's thread cannot know whether it works for a running step. Its post then counts as outside those steps, which
+    is wrong only if a later attempt skips one of them and makes an equal post. `during` lets the board refuse that.
+
+    If pools run the steps too, the post is likely to be beside them, and every later attempt would be refused. So it
+    is refused now, before it has cost anything.
+    """
+    hold = _if_held_here(session, job.hold)
+    in_doubt = job.steps_in_doubt() if hold else []
+    if hold and (other := next((call for call in in_doubt if not call.is_jobs_own), None)):
+        error = ValueError(
+            "nothing was posted, because this thread cannot tell whether it works for the step "
+            f"{other.name.text!r}, which runs in another thread: {_SAY_THE_STEP}"
+        )
+        hold.unfit_values.append(error)  # Every attempt would meet it, so a job that fails with it is parked.
+        raise error
+    return _name_call(session, job, body), sorted({call.name.text for call in in_doubt}) or None
+
+
+def _name_call(session: Session, job: Job, body: Object) -> str:
     """Return the name under which the board recognizes this post in a later attempt.
 
     It depends on what is posted and on the enclosing steps, but not on the order of the calls, which may differ between

@@ -53,6 +53,8 @@ class StepCall:
 
     name: StepName
     started: bool = False  # Its function has been called.
+    inside: tuple[str, ...] = ()  # The steps around it, the outermost first.
+    is_jobs_own: bool = False  # The job's own thread or one of its tasks runs it, and no pool.
     orphan: asyncio.Task[Any] | None = None  # The task in which the call goes on after its caller was cancelled.
     ended: Future[None] = field(default_factory=Future)
 

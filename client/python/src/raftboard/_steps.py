@@ -26,7 +26,7 @@ from ._causes import StopWork
 from ._engine import PARTING_TIME, BlockingRunner, Runner, in_thread, linger, log, now
 from ._errors import Error, LeaseLost
 from ._holding import Hold, send_patiently, send_with_counts
-from ._job_context import place_of_caller
+from ._job_context import is_in_job, place_in, place_of_caller
 from ._kept import KeptValue
 from ._locks import is_inside_lock
 from ._records import Object, decode, encode
@@ -173,7 +173,8 @@ class _Step:
         return value
 
     async def _call_function(self) -> Any:
-        self.call.started = True  # This comes first, so that a thread which closes the ledger now waits for the call.
+        self.call.inside, self.call.is_jobs_own = place_in(self.hold).steps, is_in_job(self.hold)
+        self.call.started = True  # This comes early, so that a thread which closes the ledger now waits for the call.
         if self.hold.steps.fatal:
             raise self.hold.steps.fatal
         if self.hold.steps.closed:

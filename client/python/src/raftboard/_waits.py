@@ -19,7 +19,7 @@ from ._config import setting
 from ._engine import PARTING_TIME, Coro, Runner, T, in_thread, log, now
 from ._errors import Error, LeaseLost, checked
 from ._holding import Hold, send_patiently, send_with_counts
-from ._job_context import place_of_caller
+from ._job_context import may_serve_step, place_of_caller, steps_it_may_serve
 from ._patterns import queue_pattern
 from ._records import Object, Result, encode, millis
 from ._request import Request, get, post
@@ -231,17 +231,24 @@ def _problem_of_place(hold: Hold) -> str:
         return "is inside a step, which would run twice: wait between steps"
     if place.graph_task:
         return "is inside a node of a graph, which is a step: call interrupt() there, and wait after saver.run returns"
+    # The threads of a pool may wait side by side while one of them runs a step. That gets TELL_AFTER to finish.
+    if own := [call.name.text for call in steps_it_may_serve(hold) if call.is_jobs_own]:
+        return _may_be_inside(own[0])
     return ""
+
+
+def _may_be_inside(step: str) -> str:
+    return f"may be inside the step {step!r}, for which it would wait for ever: wait in the job's own thread or task"
 
 
 async def _ask(hold: Hold, run: Runner, name: str, request: Request) -> Object:
     await run.let_others_run()  # Steps and waits that begin together must see each other.
-    answer = await run(_ask_in_turn(hold, name, request))
+    answer = await run(_ask_in_turn(hold, name, request, is_in_doubt=may_serve_step(hold)))
     hold.gate.raise_if_suspended()
     return answer
 
 
-async def _ask_in_turn(hold: Hold, name: str, request: Request) -> Object:
+async def _ask_in_turn(hold: Hold, name: str, request: Request, *, is_in_doubt: bool) -> Object:
     """Send a wait to the board, and return the answer. This runs on the engine, the client's background thread.
 
     An attempt's waits go one at a time. All pages of this answer are read before the next wait can give the lease back.
@@ -251,7 +258,7 @@ async def _ask_in_turn(hold: Hold, name: str, request: Request) -> Object:
             return {}
         try:
             with hold.gate.shut():
-                await _prepare(hold, name)
+                await _prepare(hold, name, is_in_doubt=is_in_doubt)
                 answer = await _send(hold, request)
                 if answer.get("suspended"):
                     await _suspend(hold, name)
@@ -266,9 +273,9 @@ async def _ask_in_turn(hold: Hold, name: str, request: Request) -> Object:
             raise
 
 
-async def _prepare(hold: Hold, name: str) -> None:
+async def _prepare(hold: Hold, name: str, *, is_in_doubt: bool) -> None:
     """Bring the attempt to a point at which its end loses nothing."""
-    await _let_calls_finish(hold, name)
+    await _let_calls_finish(hold, name, is_in_doubt=is_in_doubt)
     may_have_files = hold.workspace.outputs or hold.workspace.inherited
     if may_have_files and (path := await in_thread(hold.workspace.written_file)):
         raise _refusal(hold, name, f"would lose the job's changes to {path}: write files after the last wait")
@@ -276,7 +283,8 @@ async def _prepare(hold: Hold, name: str) -> None:
     _check_attempt(hold, name)
 
 
-async def _let_calls_finish(hold: Hold, name: str) -> None:
+async def _let_calls_finish(hold: Hold, name: str, *, is_in_doubt: bool) -> None:
+    """With `is_in_doubt`, the waiting thread may work for a running step, which would then never finish."""
     gate = hold.gate
     began = now()
     earlier_failures = gate.failed_calls
@@ -284,7 +292,10 @@ async def _let_calls_finish(hold: Hold, name: str) -> None:
         _check_attempt(hold, name)
         if now() - began > HOLD_BACK_TIME:
             gate.admit_while_busy()
-        if now() - began > TELL_AFTER and hold.steps.is_first_time((_let_calls_finish, name)):
+        is_slow = now() - began > TELL_AFTER
+        if is_slow and is_in_doubt and (steps := hold.steps.running()):
+            raise _refusal(hold, name, _may_be_inside(steps[0].name.text))
+        if is_slow and hold.steps.is_first_time((_let_calls_finish, name)):
             running = ", ".join(sorted(call.name.text for call in hold.steps.running())) or "a post"
             hold.warn(f"the wait {name} keeps its slot until these have finished, so they must not need it: {running}")
         await asyncio.sleep(LOOK_EVERY)
