@@ -2,12 +2,12 @@ package board
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/jsonscan"
 )
 
 // CheckJSON tells whether v is one JSON document (RFC 8259) that may be stored byte for
@@ -93,7 +93,7 @@ func (s *jsonScan) value() (opened, ok bool) {
 	case c == '{' || c == '[':
 		return s.begin(c == '{')
 	case c == '"':
-		_, ok = s.text()
+		ok = s.text()
 	case c == '-' || '0' <= c && c <= '9':
 		ok = s.number()
 	case c == 't':
@@ -163,15 +163,10 @@ func (s *jsonScan) name() bool {
 	if !s.is('"') {
 		return s.unexpected("a member name in quotes")
 	}
-	escaped, ok := s.text()
-	if !ok {
+	if !s.text() {
 		return false
 	}
-	name := s.v[start+1 : s.at-1]
-	if escaped {
-		name = unescape(name)
-	}
-	if !s.remember(name) {
+	if !s.remember(unescape(s.v[start+1 : s.at-1])) {
 		return s.bad(start, "a member name that the object has already")
 	}
 	if s.space(); !s.is(':') {
@@ -210,70 +205,42 @@ func (s *jsonScan) remember(name []byte) (isNew bool) {
 }
 
 // text reads a string from its opening quote to behind its closing one.
-func (s *jsonScan) text() (escaped, ok bool) {
+func (s *jsonScan) text() bool {
 	s.at++
 	for {
-		s.at += plainPrefix(s.v[s.at:])
-		run, high := s.at, byte(0)
-		for _, c := range s.v[run:] {
-			if c < ' ' || c == '"' || c == '\\' {
-				break
-			}
-			high |= c
-			s.at++
-		}
-		if high >= utf8.RuneSelf && !utf8.Valid(s.v[run:s.at]) {
-			return escaped, s.notUTF8(run)
+		run := s.at
+		plain, isASCII := jsonscan.PlainPrefix(s.v[run:])
+		s.at += plain
+		if !isASCII && !utf8.Valid(s.v[run:s.at]) {
+			return s.notUTF8(run)
 		}
 		if s.at == len(s.v) {
-			return escaped, s.unexpected("the '\"' that ends a string")
+			return s.unexpected("the '\"' that ends a string")
 		}
 		switch c := s.v[s.at]; c {
 		case '"':
 			s.at++
-			return escaped, true
+			return true
 		case '\\':
-			escaped = true
 			if !s.escape() {
-				return escaped, false
+				return false
 			}
 		case 0:
-			return escaped, s.fault(boardpb.Code_CODE_BAD_ENCODING, s.at, "a NUL byte")
+			return s.fault(boardpb.Code_CODE_BAD_ENCODING, s.at, "a NUL byte")
 		default:
-			return escaped, s.bad(s.at, fmt.Sprintf("control character 0x%02x in a string; write \\u%04x", c, c))
+			return s.bad(s.at, fmt.Sprintf("control character 0x%02x in a string; write \\u%04x", c, c))
 		}
 	}
 }
 
-// plainPrefix counts, eight at a time, the leading bytes that are ASCII and no control character, quote or backslash.
-// Inside its caller, the loop would have no registers left for its constants.
-//
-//go:noinline
-func plainPrefix(b []byte) (n int) {
-	const ones = 0x0101010101010101
-	for ; n+8 <= len(b); n += 8 {
-		// Each subtraction sets the high bit of the first byte that is below its operand.
-		w := binary.LittleEndian.Uint64(b[n : n+8])
-		if (w|(w-ones*' ')|((w^ones*'"')-ones)|((w^ones*'\\')-ones))&(ones*0x80) != 0 {
-			break
-		}
-	}
-	return n
-}
-
-// escape reads one escape, a surrogate pair as one.
+// escape reads an escape that is longer than two bytes, a surrogate pair as one.
 func (s *jsonScan) escape() bool {
 	start := s.at
 	if start+1 == len(s.v) {
 		s.at++
 		return s.unexpected("the rest of an escape")
 	}
-	switch s.v[start+1] {
-	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
-		s.at += 2
-		return true
-	case 'u':
-	default:
+	if s.v[start+1] != 'u' {
 		return s.bad(start, "an escape that JSON does not know")
 	}
 	first, ok := hex4(s.v[start+2:])
@@ -315,6 +282,9 @@ func hex4(b []byte) (n int, ok bool) {
 
 // unescape returns what a name means whose escapes have been checked.
 func unescape(name []byte) []byte {
+	if bytes.IndexByte(name, '\\') < 0 {
+		return name
+	}
 	out := make([]byte, 0, len(name))
 	for i := 0; i < len(name); {
 		if name[i] != '\\' {

@@ -23,16 +23,11 @@ func Members(v []byte) (out []Member, object bool) {
 			return out, true
 		}
 		from := s.at
-		escaped, ok := s.text()
-		if !ok {
+		if !s.text() {
 			return nil, false
 		}
 		m := Member{Raw: v[from:s.at]}
-		name := m.Raw[1 : len(m.Raw)-1]
-		if escaped {
-			name = unescape(name)
-		}
-		m.Name = string(name)
+		m.Name = string(unescape(m.Raw[1 : len(m.Raw)-1]))
 		s.space()
 		s.at++ // the colon
 		s.space()
@@ -53,7 +48,7 @@ func (s *jsonScan) skip() bool {
 	for depth := 0; s.at < len(s.v); {
 		switch c := s.v[s.at]; {
 		case c == '"':
-			if _, ok := s.text(); !ok {
+			if !s.text() {
 				return false
 			}
 		case c == '{' || c == '[':

@@ -61,36 +61,10 @@ func Outline(text []byte) (outline []byte) {
 // They are parts of text.
 func Elements(text []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, value []byte) bool) {
-		var name []byte
-		for rest := bytes.Trim(text, space)[1:]; len(rest) > 0; {
-			end := delimiter(rest)
-			part := bytes.Trim(rest[:end], space)
-			if rest[end] == ':' {
-				name = part
-			} else if len(part) == 0 || !yield(name, part[:len(part):len(part)]) {
+		c := Cursor(text)
+		for name := range c.Elements() {
+			if !yield(name, c.Take()) {
 				return
-			}
-			rest = rest[end+1:]
-		}
-	}
-}
-
-// delimiter finds the colon, comma or closing bracket that follows the first value.
-func delimiter(text []byte) int {
-	for at, depth := 0, 0; ; at++ {
-		switch text[at] {
-		case '"':
-			at = closingQuote(text, at)
-		case '{', '[':
-			depth++
-		case '}', ']':
-			depth--
-			if depth < 0 {
-				return at
-			}
-		case ':', ',':
-			if depth == 0 {
-				return at
 			}
 		}
 	}

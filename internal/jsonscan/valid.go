@@ -2,8 +2,8 @@ package jsonscan
 
 import (
 	"bytes"
+	"encoding/hex"
 	"encoding/json"
-	"strconv"
 )
 
 // Valid gives the answer of json.Valid. It checks the strings itself, and leaves only the rest to that function.
@@ -14,8 +14,8 @@ func Valid(text []byte) bool {
 		if start < 0 {
 			return json.Valid(append(rest, text...))
 		}
-		end := closingQuote(text, start)
-		if end == len(text) || hasControl(text[start:end]) || hasBadEscape(text[start:end]) {
+		end, closed := checkedEnd(text, start)
+		if !closed {
 			return false
 		}
 		rest = append(append(rest, text[:start]...), `""`...)
@@ -23,36 +23,22 @@ func Valid(text []byte) bool {
 	}
 }
 
-func hasControl(content []byte) bool {
-	for _, c := range content {
-		if c < ' ' {
-			return true
+// checkedEnd is closingQuote for a string that may be malformed. closed is false if it is.
+func checkedEnd(text []byte, start int) (end int, closed bool) {
+	for end = start + 1; ; end += len(`\uXXXX`) {
+		plain, _ := PlainPrefix(text[end:])
+		end += plain
+		if !beginsWithCodeUnit(text[end:]) {
+			return end, end < len(text) && text[end] == '"'
 		}
 	}
-	return false
 }
 
-// hasBadEscape looks for an invalid escape in a string. content ends before the closing quote, so a letter follows the backslash of each
-// escape.
-func hasBadEscape(content []byte) bool {
-	for {
-		at := bytes.IndexByte(content, '\\')
-		if at < 0 {
-			return false
-		}
-		letter := content[at+1]
-		content = content[at+2:]
-		switch letter {
-		case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
-		case 'u':
-			if len(content) < 4 {
-				return true
-			}
-			if _, err := strconv.ParseUint(string(content[:4]), 16, 16); err != nil {
-				return true
-			}
-		default:
-			return true
-		}
+func beginsWithCodeUnit(text []byte) bool {
+	if len(text) < len(`\uXXXX`) || string(text[:2]) != `\u` {
+		return false
 	}
+	var unit [2]byte
+	_, err := hex.Decode(unit[:], text[2:6])
+	return err == nil
 }
