@@ -4,14 +4,12 @@ import (
 	"encoding/base32"
 	"encoding/binary"
 	"encoding/hex"
-	"fmt"
 	"hash/crc32"
 	"strconv"
 	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/lazyregexp"
 )
 
 // Handle names one grant of one key. It is no credential: the board accepts it only from the
@@ -23,9 +21,13 @@ type Handle struct {
 	Generation  uint64
 }
 
-// handleSyntax is a constant: the three parts of a handle's text. They are the key with ~ in place of /, the
-// generation, and the ids of the incarnation and the loop together with a checksum.
-var handleSyntax = lazyregexp.New(`^([\w.~-]{1,256})\.([1-9]\d{0,19})\.([a-z2-7]{29})$`)
+// A handle's text has three parts, with dots between them: the key with ~ in place of /, the generation, and the ids of the
+// incarnation and the loop together with a checksum.
+const (
+	maxKeyBytes = 256
+	idBytes     = 8 // of each id
+	sumBytes    = 2
+)
 
 // idEncoding is a constant: base32 in lower case.
 var idEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
@@ -33,31 +35,49 @@ var idEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadd
 // String returns text that needs no escaping in a URL, in JSON or in a shell. Its checksum keeps a
 // copying mistake from being reported as a lost lease.
 func (h Handle) String() string {
-	name := fmt.Sprintf("%s.%d.", strings.ReplaceAll(h.Key, "/", "~"), h.Generation)
+	name := handleName(strings.ReplaceAll(h.Key, "/", "~"), h.Generation)
 	// The error is ignored, because a malformed id only leads to a handle that Parse refuses.
 	ids, _ := hex.DecodeString(strings.TrimPrefix(h.Incarnation, "b-") + strings.TrimPrefix(h.Loop, "l-"))
 	return sealed(name, ids)
 }
 
+func handleName(key string, generation uint64) string {
+	return key + "." + strconv.FormatUint(generation, 10) + "."
+}
+
 // sealed appends data to a name, with a checksum of both.
 func sealed(name string, data []byte) string {
-	sum := crc32.ChecksumIEEE(append([]byte(name), data...))
-	return name + idEncoding.EncodeToString(binary.BigEndian.AppendUint16(data, uint16(sum)))
+	summed := append(append(make([]byte, 0, len(name)+len(data)+sumBytes), name...), data...)
+	summed = binary.BigEndian.AppendUint16(summed, uint16(crc32.ChecksumIEEE(summed)))
+	return name + string(idEncoding.AppendEncode(make([]byte, 0, 32), summed[len(name):]))
 }
 
 // Parse reads what String wrote. Its error is a *client.Error with the code bad_request.
 func Parse(text string) (Handle, error) {
-	if m := handleSyntax.FindStringSubmatch(text); m != nil {
-		generation, _ := strconv.ParseUint(m[2], 10, 64) // an overflow fails the comparison below
-		ids, _ := idEncoding.DecodeString(m[3])          // the syntax admits only what decodes
-		h := Handle{Incarnation: fmt.Sprintf("b-%x", ids[:8]), Loop: fmt.Sprintf("l-%x", ids[8:16]),
-			Key: strings.ReplaceAll(m[1], "~", "/"), Generation: generation}
-		if h.String() == text {
-			return h, nil
+	name, encoded, _ := strings.CutLast(text, ".")
+	key, number, _ := strings.CutLast(name, ".")
+	// The errors are ignored, because the comparison below fails for whatever String would not have written.
+	generation, _ := strconv.ParseUint(number, 10, 64)
+	ids, _ := idEncoding.DecodeString(encoded)
+	if isKeyOfHandle(key) && generation > 0 && len(ids) == 2*idBytes+sumBytes {
+		if sealed(handleName(key, generation), ids[:2*idBytes]) == text {
+			return Handle{Incarnation: "b-" + hex.EncodeToString(ids[:idBytes]), Loop: "l-" + hex.EncodeToString(ids[idBytes:2*idBytes]),
+				Key: strings.ReplaceAll(key, "~", "/"), Generation: generation}, nil
 		}
 	}
 	return Handle{}, badRequest("lease", "this is not a lease handle, or it was not copied exactly",
 		"copy it from the answer to your claim, or from the list of claims")
+}
+
+func isKeyOfHandle(key string) bool {
+	for _, c := range []byte(key) {
+		switch {
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
+		case strings.IndexByte("~_.-", c) < 0:
+			return false
+		}
+	}
+	return key != "" && len(key) <= maxKeyBytes
 }
 
 // HandleOf returns the handle of a held lease that was read from a board.
