@@ -28,7 +28,16 @@ type stepSlot struct {
 	step       boardpb.WorkStep
 	opComplete boardpb.WorkStep_Complete
 	opClaim    boardpb.WorkStep_ClaimNext
+	opStore    boardpb.WorkStep_StoreSteps
 	done       completion
+	store      stepStore
+}
+
+// stepStore is the memory of a StoreSteps that saves one step of a job, as nearly all do.
+type stepStore struct {
+	op    boardpb.StoreSteps
+	list  [1]*boardpb.StepValue
+	saved boardpb.StepValue
 }
 
 // stepDecoder holds the memory of the steps of an entry, and the ids of the loops (sessions) that were named lately.
@@ -66,7 +75,7 @@ func (d *stepDecoder) batch(b []byte, to *workBatchSlot) bool {
 	return true
 }
 
-// step reads a completion or a claim.
+// step reads a completion, a claim or a StoreSteps.
 func (d *stepDecoder) step(b []byte, s *stepSlot) bool {
 	return inOrder(b, func(f field) (ok bool) {
 		switch {
@@ -83,6 +92,37 @@ func (d *stepDecoder) step(b []byte, s *stepSlot) bool {
 		case f.is(6, protowire.VarintType):
 			s.step.Joins = f.number != 0 // number is the field's value
 			ok = true
+		case f.is(7, protowire.BytesType) && s.step.Op == nil:
+			s.opStore.StoreSteps = &s.store.op
+			s.step.Op = &s.opStore
+			ok = s.store.decode(f.bytes)
+		}
+		return ok
+	})
+}
+
+func (s *stepStore) decode(b []byte) bool {
+	return inOrder(b, func(f field) (ok bool) {
+		switch {
+		case f.is(1, protowire.BytesType):
+			s.op.Key, ok = text(f.bytes)
+		case f.is(2, protowire.VarintType):
+			s.op.Generation, ok = f.number, true
+		case f.is(3, protowire.BytesType):
+			s.list[0], s.op.Steps = &s.saved, s.list[:]
+			ok = s.decodeSaved(f.bytes)
+		}
+		return ok
+	})
+}
+
+func (s *stepStore) decodeSaved(b []byte) bool {
+	return inOrder(b, func(f field) (ok bool) {
+		switch {
+		case f.is(1, protowire.BytesType):
+			s.saved.Name, ok = text(f.bytes)
+		case f.is(2, protowire.BytesType):
+			s.saved.Value, ok = slices.Clip(f.bytes), true // the state copies what it keeps
 		}
 		return ok
 	})

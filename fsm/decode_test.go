@@ -77,7 +77,12 @@ func everyStep() *boardpb.Command {
 	limited := &boardpb.ClaimNext{Pattern: "claims/*", MaxAttempts: 3, TimeLimitMs: 9}
 	return on("w1", "l-1", 10, batchOf(stepOf("l-2", completeAndNext().GetComplete()), stepOf("", limited), &boardpb.WorkStep{},
 		stepOf("l-2", &boardpb.Complete{Key: "claims/b", Result: []byte("1"), Cites: []string{"facts/a@1"}}),
-		stepOf("", &boardpb.Fail{Key: "claims/c", Park: true}), stepOf("l-3", &boardpb.Release{Key: "claims/d"})))
+		stepOf("", &boardpb.Fail{Key: "claims/c", Park: true}), stepOf("l-3", &boardpb.Release{Key: "claims/d"}),
+		storing(&boardpb.StepValue{Name: "a", Value: []byte("1")}), storing(), storing(&boardpb.StepValue{Name: "a"}, &boardpb.StepValue{Name: "b"})))
+}
+
+func storing(saved ...*boardpb.StepValue) *boardpb.WorkStep {
+	return &boardpb.WorkStep{Loop: "l-2", Op: &boardpb.WorkStep_StoreSteps{StoreSteps: &boardpb.StoreSteps{Key: "claims/e", Generation: 2, Steps: saved}}}
 }
 
 func FuzzDecode(f *testing.F) {

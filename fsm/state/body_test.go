@@ -7,6 +7,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/node/valuefile"
+	"raftboard/node/valuefile/memfile"
 )
 
 // The operations that are written by hand have the bytes that any operation has: with every field, with
@@ -65,5 +67,21 @@ func TestEachKindOfStepIsHashedByHandAsByReflection(t *testing.T) {
 	var hand, reflected encoder
 	if reflected.anyBody(c); !hand.body(c) || !bytes.Equal(hand.b, reflected.b) {
 		t.Errorf("got %x, want %x", hand.b, reflected.b)
+	}
+}
+
+func TestAStoredStepIsHashedByHandAsByReflection(t *testing.T) {
+	n, full := 0, &boardpb.JobStep{}
+	fill(full.ProtoReflect(), &n)
+	full.WallMs = -full.WallMs
+	file := valuefile.New(new(memfile.File))
+	for _, v := range []storedStep{{JobStep: &boardpb.JobStep{}}, {JobStep: full}, {stepWithValue(full, nil), file.Put(full.Value)}} {
+		var hand, reflected encoder
+		hand.storedStep("b", v)
+		reflected.start('l', "b")
+		reflected.message(v.whole(), nil)
+		if !bytes.Equal(hand.b, reflected.b) {
+			t.Errorf("got %x, want %x", hand.b, reflected.b)
+		}
 	}
 }

@@ -68,11 +68,27 @@ func (s *State) loadStoredStep(b *board, v storedStep) Sum {
 	return sum
 }
 
-func (e *encoder) storedStep(board string, v storedStep) Sum { return e.jobStep(board, v.whole()) }
-
 func (e *encoder) jobStep(board string, v *boardpb.JobStep) Sum {
+	return e.storedStep(board, storedStep{JobStep: v})
+}
+
+// storedStep hashes the bytes that encoder.message would write for the whole step, as a test proves.
+func (e *encoder) storedStep(board string, v storedStep) Sum {
 	e.start('l', board)
-	e.message(v, nil)
+	e.textField(1, v.Key)
+	e.textField(2, v.Name)
+	e.bytesField(3, v.Value)
+	if v.apart != nil {
+		e.pair(3, uint64(v.apart.Len()))
+		e.b = v.apart.Store.Read(v.apart, e.b)
+	}
+	e.numberField(4, v.Generation)
+	e.textField(5, v.Author)
+	e.signedField(6, v.WallMs)
+	e.numberField(7, v.Rev)
+	e.numberField(8, v.InputsRev)
+	e.numberField(9, v.Pos)
+	e.u64(0)
 	return e.sum()
 }
 
