@@ -147,7 +147,7 @@ func (k *ticker) proposeIfDue(n *Node) {
 		return
 	}
 	sum := v.Digest()
-	data, err := encodeCommand(&boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Tick{
+	data, err := encodeCommand(&n.encoded, &boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Tick{
 		Tick: &boardpb.Tick{CheckIndex: v.Applied(), CheckDigest: sum[:], FinishJob: v.PreparedJob()}}})
 	if err != nil {
 		n.log.Error("a tick cannot be encoded", "error", err)

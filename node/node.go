@@ -16,6 +16,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/scratch"
 	"raftboard/internal/testing/planted"
 	"raftboard/node/internal/raftlog"
 )
@@ -116,6 +117,7 @@ type Node struct {
 	began     time.Duration
 
 	queue    *queue
+	encoded  scratch.Pool // for the commands in the queue
 	proposer *proposer
 	fence    *rounds // of the leader
 	asks     *rounds // of a follower, at its leader

@@ -13,6 +13,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/scratch"
 )
 
 func TestP9P10EveryErrorOfTheLibraryIsDefiniteOrUnknown(t *testing.T) {
@@ -110,7 +111,7 @@ func TestTheLeadersRandomBitsOverruleTheCallersAndTheCommandIsUntouched(t *testi
 	before := proto.CloneOf(cmd)
 	seen := map[uint64]bool{}
 	for range 3 {
-		data, err := encodeCommand(cmd)
+		data, err := encodeCommand(new(scratch.Pool), cmd)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,6 +17,7 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/scratch"
 	"raftboard/internal/testing/planted"
 	"raftboard/node/schedule"
 )
@@ -89,7 +90,7 @@ func (n *Node) Enqueue(cmd *boardpb.Command, deadline time.Time, asker Asker) (E
 	if r, err := n.refuses(cmd); r != nil || err != nil {
 		return Enqueued{}, r, err
 	}
-	data, err := encodeCommand(cmd)
+	data, err := encodeCommand(&n.encoded, cmd)
 	if err != nil {
 		return Enqueued{}, nil, &NotDone{Why: "the command cannot be encoded: " + err.Error(), Cause: err}
 	}
@@ -150,7 +151,7 @@ func (n *Node) notLeading() *NotDone {
 
 // submit queues a command and waits for its answer.
 func (n *Node) submit(ctx context.Context, cmd *boardpb.Command, ahead bool) (*boardpb.Result, error) {
-	data, err := encodeCommand(cmd)
+	data, err := encodeCommand(&n.encoded, cmd)
 	if err != nil {
 		return nil, &NotDone{Why: "the command cannot be encoded: " + err.Error(), Cause: err}
 	}
@@ -176,9 +177,9 @@ func (n *Node) submit(ctx context.Context, cmd *boardpb.Command, ahead bool) (*b
 
 // encodeCommand encodes a command with fresh random bits of this leader. The bits are written
 // behind the rest, where they overrule any the message carried.
-func encodeCommand(cmd *boardpb.Command) ([]byte, error) {
+func encodeCommand(buffers *scratch.Pool, cmd *boardpb.Command) ([]byte, error) {
 	size := proto.Size(cmd)
-	data, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size+16), cmd)
+	data, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(buffers.Get(size+16), cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -358,6 +359,10 @@ func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 	if planted.Bug("M12") { // the bug: what is appended is acknowledged
 		acknowledge(batch)
 	}
+	for _, b := range batch { // the entry has its own copy
+		n.encoded.Put(b.data)
+		b.data = nil
+	}
 	n.futures.Go(func() {
 		err := errorOrAbandoned(future, n.raftEnded)
 		n.transfer.heard(err)
@@ -423,7 +428,7 @@ func (n *Node) deliver(batch []*proposal, applied *fsm.Applied, err error) {
 // feature level, so that no write of a client runs under older rules.
 func (n *Node) encodeLead(l lead) ([]byte, error) {
 	stamp := &boardpb.Stamp{Term: l.term, WallMs: n.Wall().UnixMilli()} // it tells two elections of one term apart
-	open, err := encodeCommand(&boardpb.Command{Actor: board.SystemActor(),
+	open, err := encodeCommand(&n.encoded, &boardpb.Command{Actor: board.SystemActor(),
 		Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: n.cfg.ID, Resumed: l.resumed}}})
 	if err != nil {
 		return nil, err
@@ -434,7 +439,7 @@ func (n *Node) encodeLead(l lead) ([]byte, error) {
 	}
 	commands := [][]byte{open}
 	for _, step := range levelSteps(1, level) {
-		raise, err := encodeCommand(step)
+		raise, err := encodeCommand(&n.encoded, step)
 		if err != nil {
 			return nil, err
 		}

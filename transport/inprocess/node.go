@@ -39,7 +39,8 @@ type Node interface {
 
 // Conn calls the node with one credential, which the node checks again at each call.
 type Conn interface {
-	// Apply and Read return refusals inside the response, which belongs to the caller.
+	// Apply and Read return refusals inside the response, which belongs to the caller. In the answer to a work batch, that holds
+	// only for the Results themselves and their ended leases. What else they point to may be the state's, and must not be changed.
 	Apply(context.Context, *wirepb.ApplyRequest) *wirepb.ApplyResponse
 	Read(context.Context, *wirepb.ReadRequest) *wirepb.ReadResponse
 	// Watch calls send for one message after the other, and never after it has returned. Other

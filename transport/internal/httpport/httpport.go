@@ -19,6 +19,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/scratch"
 	"raftboard/transport/inprocess"
 	"raftboard/transport/internal/attachments"
 	"raftboard/transport/internal/auth"
@@ -65,6 +66,7 @@ type Port struct {
 	Attachments *attachments.Service
 
 	gateway inprocess.Gateway
+	encoded scratch.Pool // for commands that are encoded only as a check
 	server  *http.Server
 	cancel  context.CancelFunc // ends the contexts of all requests
 }

@@ -3,6 +3,8 @@ package httpport
 import (
 	"context"
 	"net"
+	"reflect"
+	"slices"
 	"strconv"
 	"time"
 
@@ -40,13 +42,42 @@ func atNewestLevel(ctx context.Context) context.Context {
 	return metadata.NewIncomingContext(ctx, metadata.Pairs(service.LevelHeader, strconv.Itoa(boardpb.MaxLevel)))
 }
 
-// admit checks the caller's rate of calls, and copies request into own, which the node may then keep and change.
+// admit checks the caller's rate of calls, and copies request into own, which the node may then keep and change, apart from
+// the operation of a bulk command.
 func (c *inProcessConn) admit(own, request proto.Message) *boardpb.Result {
 	apply, _ := request.(*wirepb.ApplyRequest)
 	if refused := c.port.Paces.TakeFor(c.actor, apply.GetCommand()); refused != nil {
 		return refused
 	}
+	if isBulk(apply.GetCommand()) {
+		return c.port.shareBulk(own.(*wirepb.ApplyRequest), apply)
+	}
 	return copyRequest(own, request)
+}
+
+// isBulk tells whether a command carries many items or results. The node only reads such an operation, so it needs no copy.
+func isBulk(c *boardpb.Command) bool { return c.GetWorkBatch() != nil || c.GetEnqueue() != nil }
+
+// shareBulk is copyRequest for a bulk command. It copies only the command's own fields, which the node fills in.
+func (p *Port) shareBulk(own, request *wirepb.ApplyRequest) *boardpb.Result {
+	encoded, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(p.encoded.Get(proto.Size(request)), request)
+	p.encoded.Put(encoded)
+	if err != nil {
+		return unencodable(err)
+	}
+	copyFields(own, request)
+	own.Command = &boardpb.Command{}
+	copyFields(own.Command, request.Command)
+	return nil
+}
+
+// copyFields makes a shallow copy. Package proto has none, and its reflection takes longer than a deep copy of a small command.
+func copyFields[M proto.Message](to, from M) {
+	reflect.ValueOf(to).Elem().Set(reflect.ValueOf(from).Elem())
+}
+
+func unencodable(err error) *boardpb.Result {
+	return refusal.New(boardpb.Code_CODE_BAD_ENCODING, "the request cannot be encoded: "+err.Error(), "send all text as UTF-8")
 }
 
 // copyRequest encodes and decodes, so that nothing reaches the node that gRPC could not have carried.
@@ -56,7 +87,7 @@ func copyRequest(own, request proto.Message) *boardpb.Result {
 		err = proto.Unmarshal(encoded, own)
 	}
 	if err != nil {
-		return refusal.New(boardpb.Code_CODE_BAD_ENCODING, "the request cannot be encoded: "+err.Error(), "send all text as UTF-8")
+		return unencodable(err)
 	}
 	return nil
 }
@@ -70,8 +101,17 @@ func (c *inProcessConn) Apply(ctx context.Context, request *wirepb.ApplyRequest)
 	answer := c.port.Service.Apply(ctx, c.actor, own)
 	c.port.Metrics.Wrote(metrics.HTTP, own.GetCommand(), answer.Result, time.Since(began))
 	planted.Point("answer-send")
-	answer.Result = proto.CloneOf(answer.Result) // the state may remember the original
+	if mayBeRemembered(own.GetCommand(), answer.Result) {
+		answer.Result = proto.CloneOf(answer.Result)
+	}
 	return answer
+}
+
+// mayBeRemembered tells whether the state may hold a part of r that a caller changes. Of a work batch, it keeps only a summary and
+// the lists of ended leases.
+func mayBeRemembered(c *boardpb.Command, r *boardpb.Result) bool {
+	listsEnded := func(r *boardpb.Result) bool { return len(r.GetEnded()) > 0 }
+	return c.GetWorkBatch() == nil || listsEnded(r) || slices.ContainsFunc(r.GetResults(), listsEnded)
 }
 
 func (c *inProcessConn) Read(ctx context.Context, request *wirepb.ReadRequest) *wirepb.ReadResponse {
