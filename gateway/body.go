@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/problem"
@@ -57,6 +58,7 @@ func (room *bodyRoom) serveBuffered(w http.ResponseWriter, r *http.Request, serv
 		}
 	}
 	held.Reset(body)
+	held.whole = slices.Clip(body)
 	r.Body, r.ContentLength = held, int64(len(body))
 	serve()
 }

@@ -43,10 +43,14 @@ func newBodyRoom() *bodyRoom {
 // A heldBody is a body in memory. A handler that goes on to wait closes it first, which gives its room to other requests.
 type heldBody struct {
 	bytes.Reader
+	whole    []byte
 	room     *bodyRoom
 	reserved int64
 	endTurn  func() // nil if it has no turn to be decoded
 }
+
+// Bytes implements caller.BufferedBody.
+func (b *heldBody) Bytes() []byte { return b.whole }
 
 func (b *heldBody) Close() error {
 	b.release()
@@ -55,6 +59,7 @@ func (b *heldBody) Close() error {
 
 func (b *heldBody) release() {
 	b.Reset(nil)
+	b.whole = nil
 	b.room.held.Release(b.reserved)
 	b.reserved = 0
 	if b.endTurn != nil {

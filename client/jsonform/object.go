@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -172,7 +171,7 @@ func appendRaw(dst, raw []byte, oneLine bool) []byte {
 
 // AppendString appends s as a JSON string; <, > and & stay as they are.
 func AppendString(dst []byte, s string) []byte {
-	if !strings.ContainsFunc(s, func(c rune) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }) {
+	if isPlain(s) {
 		return append(append(append(dst, '"'), s...), '"') // most text needs no encoder
 	}
 	var buf bytes.Buffer
@@ -182,6 +181,17 @@ func AppendString(dst []byte, s string) []byte {
 		panic(err) // a string always encodes
 	}
 	return append(dst, bytes.TrimRight(buf.Bytes(), "\n")...)
+}
+
+// isPlain tells whether a text is ASCII that needs no escape.
+func isPlain(s string) bool {
+	for _, c := range []byte(s) {
+		isPrintable := ' ' <= c && c <= '~'
+		if !isPrintable || c == '"' || c == '\\' {
+			return false
+		}
+	}
+	return true
 }
 
 // Each makes an object of every item.

@@ -44,7 +44,9 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("holder_loop", r.GetHolderLoop())
 	o.AddSet("expires_in_ms", r.GetExpiresInMs())
 	o.AddSet("in_the_way", r.GetInTheWay())
-	o.AddSet("locks", Each(r.GetLocks(), PathLock))
+	if len(r.GetLocks()) > 0 {
+		o.Add("locks", Each(r.GetLocks(), PathLock))
+	}
 	o.AddSet("reason", r.GetReason())
 	o.AddSet("result_ref", r.GetResultRef())
 	o.AddSet("previous", previous(r.GetPrevious()))

@@ -11,6 +11,9 @@ func Word(r *boardpb.Result) string {
 	if r.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
 		return EnumWord(r.GetCode().String(), "CODE_")
 	}
+	if r.GetOutcome() == boardpb.Outcome_OUTCOME_OK { // nearly always, and looking an enum's name up is slow
+		return "ok"
+	}
 	return EnumWord(r.GetOutcome().String(), "OUTCOME_")
 }
 

@@ -63,7 +63,12 @@ func fieldsOf(t reflect.Type, tag string) (fields []field) {
 }
 
 func indexOf(fields []field, name string) int {
-	return slices.IndexFunc(fields, func(f field) bool { return f.name == name })
+	for i := range fields { // slices.IndexFunc would copy each field
+		if fields[i].name == name {
+			return i
+		}
+	}
+	return -1
 }
 
 func (in *input) decode(q *request, into reflect.Value) error {

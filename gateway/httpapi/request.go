@@ -80,9 +80,10 @@ func (q *request) serve() {
 		}
 		answer.AddSet("header_note", q.noteOnNameHeader())
 		const oneLine = false
-		body := make([]byte, 0, 256+q.lean.room)
-		body = jsonform.AppendJSON(body, q.lean.announce(answer), oneLine)
-		q.send(mediaJSON, append(body, '\n'))
+		body := q.api.answers.Get(256 + q.lean.room)
+		body = append(jsonform.AppendJSON(body, q.lean.announce(answer), oneLine), '\n')
+		q.send(mediaJSON, body)
+		q.api.answers.Put(body)
 	case !errors.Is(err, errAnswered):
 		q.sendProblem(err)
 	}

@@ -13,6 +13,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/problem"
+	"raftboard/internal/scratch"
 )
 
 // api routes requests itself, because http.ServeMux answers some paths with a redirect and its
@@ -23,6 +24,7 @@ type api struct {
 	byMethod  map[string][]*endpoint
 	document  func() ([]byte, error)
 	loops     lease.Loops
+	answers   scratch.Pool
 
 	majoritySeen atomic.Pointer[time.Time] // when an event stream last found that this node reaches a majority of the cluster
 }

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"cmp"
 	"reflect"
 
@@ -111,7 +110,7 @@ func (in *valueInput) openEnvelope(op *boardpb.Set) error {
 		Attachments jsonform.Uploads `json:"attachments"`
 	}
 	into := reflect.ValueOf(&envelope).Elem()
-	err := decodeStruct("", bytes.TrimSpace(in.Value), fieldsOf(into.Type(), "json"), nil, into)
+	err := decodeObject(in.Value, fieldsOf(into.Type(), "json"), nil, into)
 	op.Value, op.Attachments = envelope.Value, envelope.Attachments.Messages()
 	return err
 }

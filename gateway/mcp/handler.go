@@ -43,8 +43,7 @@ func Handler(version string) http.Handler {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body := make([]byte, max(r.ContentLength, 0))
-	_, _ = io.ReadFull(r.Body, body) // the gateway has it in memory
+	body, _ := caller.BodyOf(r) // the gateway has it in memory
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	s, set, err := h.parse(r)
 	if refused, is := errors.AsType[*client.Error](cmp.Or(err, toolset.CheckSize(body), checkBatch(body))); is {
