@@ -115,9 +115,9 @@ def start_program(python_environment):
     """Start Python code with pipes for its output."""
     programs = []
 
-    def start(script):
+    def start(script, under=()):
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True, "creationflags": OWN_CONSOLE}
-        programs.append(subprocess.Popen([sys.executable, "-c", script], env=python_environment, **pipes))
+        programs.append(subprocess.Popen([*under, sys.executable, "-c", script], env=python_environment, **pipes))
         return programs[-1]
 
     yield start
@@ -130,9 +130,9 @@ def start_program(python_environment):
 def start_script(options, start_program):
     """Start a program that has `board` and `options`."""
 
-    def start(script, **changes):
+    def start(script, under=(), **changes):
         prelude = f"import raftboard\noptions = {options | changes}\nboard = raftboard.connect(**options)\n"
-        return start_program(prelude + script)
+        return start_program(prelude + script, under)
 
     return start
 

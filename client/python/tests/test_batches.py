@@ -110,7 +110,8 @@ def test_a_worker_keeps_its_loop_and_runs_each_item_once_although_answers_are_lo
 
     assert relay.board.work_batch("claims/*", job, size=4, until_empty=True) == WorkSummary(done=10)
     assert (sizes, results(board)) == ([4, 4, 2], [n * n for n in range(10)])
-    assert posted_routes(relay)[:6] == ["/batch", "/finish"] * 3
+    requests = [each for each in dict.fromkeys(relay.requests.queue) if b'"parts":' in each]
+    assert [(each.count(b'"claim":'), each.count(b'"complete":')) for each in requests[:4]] == [(1, 0), (0, 4)] * 2
     assert len({board.get(f"claims/{n}").json["lease"]["loop"] for n in range(10)}) == 1
 
 

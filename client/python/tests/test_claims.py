@@ -198,7 +198,7 @@ def test_a_worker_continues_after_a_lost_lease(board):
 
 def test_a_worker_keeps_its_result_through_an_outage(board, connect, relay, caplog):
     board.post("claims/a", 1)
-    relay.on_answer = lambda request: b"/complete" not in request or "may have been done" in caplog.text
+    relay.on_answer = lambda request: b'"complete":' not in request or "may have been done" in caplog.text
     summary = connect(url=relay.url, timeout=0.5).work("claims/*", lambda lease: 2, until_empty=True)
     assert summary == raftboard.WorkSummary(done=1)
 
@@ -245,7 +245,7 @@ def test_a_worker_takes_one_commit_for_each_item_and_claims_none_once_stopped(bo
 def test_a_stopped_worker_gives_back_what_its_unanswered_completion_claimed(board, connect, relay):
     board.post_all([Item("claims/a", 1), Item("claims/b", 2, needs=["claims/a"])])
     watch, stop = board.watch("claims/b", kinds=["release"]), threading.Event()
-    relay.on_answer = lambda request: b"/complete" not in request or stop.set()
+    relay.on_answer = lambda request: b'"complete":' not in request or stop.set()
     connect(url=relay.url, timeout=0.5).work("claims/*", lambda lease: 2, stop=stop)
     relay.on_answer = lambda request: True
     next(watch)

@@ -35,7 +35,9 @@ def work(board, in_batches):
 
 
 def assert_left_to_others(board, in_batches):
-    with pytest.raises(raftboard.Stuck, match="has 1 left to other workers, because the files of claims/odd") as stuck:
+    with pytest.raises(
+        raftboard.Stuck, match="1 item waits for another worker, because the files of claims/odd"
+    ) as stuck:
         work(board, in_batches)
     assert stuck.value.summary == raftboard.WorkSummary(done=1, postponed=1)
     odd, _ = board.results("claims/*", unfinished=True)

@@ -6,24 +6,25 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from raftboard import Error, Item, _worker, _worker_log
+from raftboard import Error, Item
+from raftboard._advisor import Advisor
 
 
 def test_a_worker_says_once_whose_item_it_waits_for(board, bob, caplog, monkeypatch):
-    def finish_at_the_third_count(took):
-        counts.append(took)
-        if len(counts) == 3:
-            pool.submit(later.complete)  # This runs on the engine, which a blocking call would stop.
-            pool.submit(sooner.complete)
-        return 0
+    async def ask_as_if_long_idle(self, **question):
+        if "idle_ms" in question:
+            questions.append(question := question | {"idle_ms": 60_000})
+            if len(questions) == 3:
+                pool.submit(later.complete)  # This runs on the engine, which a blocking call would stop.
+                pool.submit(sooner.complete)
+        return await ask(self, **question)
 
-    counts = []
-    monkeypatch.setattr(_worker_log, "QUIET_WAIT", 0)
-    monkeypatch.setattr(_worker, "count_again_in", finish_at_the_third_count)
+    questions, ask = [], Advisor._ask
+    monkeypatch.setattr(Advisor, "_ask", ask_as_if_long_idle)
     bob.post_all([Item("claims/a", 1), Item("claims/b", 2)])
     with bob.claim("claims/a", ttl=900) as later, bob.claim("claims/b") as sooner, ThreadPoolExecutor(1) as pool:
         board.work("claims/*", str, concurrency=2, until_empty=True)
-    told = re.findall(r"waiting for claims/b, which bob holds; .* free in \d{3} s; .*ttl=", caplog.text)
+    told = re.findall(r"waiting for claims/b, which bob holds, and for 1 more; .* free in \d+m.*ttl=", caplog.text)
     assert len(told) == len(caplog.messages) == 1
 
 
@@ -60,6 +61,9 @@ def test_a_pattern_that_finds_nothing_names_the_items_below_it(pattern, board, c
         return caplog.text
 
     board.post("claims/deep/a/1", 1)
-    assert work_and_read().count(f"{pattern}/** matches them") == 2
+    assert work_and_read().count(f"{pattern}/**") == 2
     board.post("claims/deep", 1)
-    assert not work_and_read()
+    work_and_read()
+    assert [message.partition(",")[0] for message in caplog.messages] == ["claims/deep is a single key"] * (
+        "*" not in pattern
+    )

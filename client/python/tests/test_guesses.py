@@ -178,7 +178,7 @@ def test_a_misspelt_queue_is_not_empty_in_silence(board, caplog, start_script):
     assert not list(board.results("claims/emials/*"))
     assert caplog.text.count("no item matches claims/emials/*") == 2
     worker = start_script("raftboard.connect(**options).work('claims/emails', str)")
-    assert "write claims/emails/**" in worker.stderr.readline()
+    assert "give the pattern claims/emails/**" in worker.stderr.readline()
 
 
 def test_a_watch_of_a_name_has_the_keys_below_it(any_key_url):

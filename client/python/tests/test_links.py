@@ -39,8 +39,8 @@ def test_a_result_does_not_wait_for_the_downloads_of_other_slots(board: Board, r
         board.post(f"claims/{item}", VALUE)
     relay.rate = len(VALUE)
     assert relay.board.work("claims/*", lambda lease: 1, concurrency=slots, until_empty=True).done == slots
-    before = takewhile(lambda request: b"/complete " not in request, relay.requests.queue)
-    assert 0 < sum(b"/claims " in request for request in before) < slots - 4  # Connections may overtake each other.
+    before = takewhile(lambda request: b'"complete":' not in request, relay.requests.queue)
+    assert 0 < sum(request.count(b'"claim":') for request in before) < slots - 4
 
 
 def test_large_calls_queue_and_small_ones_pass_them():

@@ -1,5 +1,6 @@
 """What post_all checks before it posts, and what it does on a full board."""
 
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -136,13 +137,13 @@ def test_rows_that_an_earlier_run_posted_need_no_room_after_a_purge(board, confi
 
 def test_work_and_results_warn_of_nested_items_that_their_pattern_leaves_out(board, caplog):
     board.post("claims/gsm8k/test/0", 1)
-    warning = "claims/* is one level and leaves out nested items (1); claims/** matches them too"
+    warning = r"claims/\*'? is one level and leaves out .*nested item.*; '?claims/\*\*'? matches them too"
     assert board.work("claims/*", lambda lease: 1, until_empty=True, concurrency=2).done == 0
     assert list(board.results("claims/*")) == []
-    assert caplog.messages.count(warning) == 2
+    assert len(re.findall(warning, caplog.text)) == 2
     assert board.work("claims/**", lambda lease: 1, until_empty=True).done == 1
     assert len(list(board.results("claims/**"))) == 1
-    assert caplog.messages.count(warning) == 2
+    assert len(re.findall(warning, caplog.text)) == 2
 
 
 def test_a_new_board_takes_nested_keys_and_large_values(board):

@@ -26,8 +26,8 @@ def test_an_item_outlasts_its_attempts_and_the_log_says_when_it_runs(board, opti
     post(board)
     assert asyncio.run(raftboard.connect_async(**options).work("claims/*", job, retry_for=1.2, **TWICE)).done == 1
     first, second = caplog.messages
-    assert re.match(r"attempt 1 at claims/0 failed; it is tried again in 1 s, at \d\d:\d\d:\d\d", first)
-    assert "in 0.2 s" in second and "raftboard retry claims/0 --status delayed -b test-" in second
+    assert re.match(r"attempt 1 at claims/0 failed; it is tried again in 1s, at \d\d:\d\d:\d\d", first)
+    assert "in 200ms" in second and re.search(r"raftboard retry -b test-\w+ claims/0 --status delayed", second)
 
 
 def test_a_bad_item_is_parked_after_two_slots_have_failed_it_and_spares_its_batch(board, caplog):
@@ -86,22 +86,19 @@ def test_a_job_at_its_time_limit_says_when_it_is_tried_again(board, caplog):
     stop = threading.Event()
     post(board)
     board.work("claims/*", lambda lease: stop.set() or lease.wait_lost(60), time_limit=0.2, retry_for=60, stop=stop)
-    assert "claims/0 ran out of time, and is tried again after at most 1 s" in caplog.text
+    assert "claims/0 ran out of time; it is tried again after at most 1s" in caplog.text
 
 
-def test_three_paused_slots_say_so_and_all_leave_the_queue_to_the_healthy_one(board, caplog):
-    def notices():
-        return re.findall(r"slot (\d): ", caplog.text)
-
-    def heard_last_notice():  # caplog.text would have the source lines of tracebacks too.
-        return any("further slots" in message for message in caplog.messages)
+def test_paused_slots_say_so_once_and_all_leave_the_queue_to_the_healthy_one(board, caplog):
+    def notices():  # caplog.text would have the source lines of tracebacks too.
+        return [message for message in caplog.messages if re.match(r"slot [1-4]: .*all slots that pause", message)]
 
     def job(lease):
-        return down(lease) if lease.slot else eventually(heard_last_notice)
+        return down(lease) if lease.slot else eventually(lambda: bool(notices()))
 
     post(board, 40)
     assert board.work("claims/*", job, concurrency=5, until_empty=True, retry_for=60).done == 40
-    assert len(notices()) == len(set(notices())) == 3
+    assert len(notices()) == 1
 
 
 @pytest.mark.parametrize(
@@ -120,7 +117,7 @@ def test_options_that_contradict_it_are_refused(board, wrong, fix):
 def test_the_worker_warns_of_a_namespace_that_cuts_the_time_short(board, configure, caplog):
     configure("claims/*:max_attempts=3")
     board.work("claims/*", down, until_empty=True, retry_for=3)
-    assert "pauses of" not in caplog.text
+    assert "of pauses" not in caplog.text
     board.work("claims/*", down, until_empty=True, retry_for=4, concurrency=2)
-    (warning,) = (message for message in caplog.messages if "pauses of" in message)
-    assert "pauses of 3 s" in warning and "'claims/*:max_attempts=0'" in warning
+    (warning,) = (message for message in caplog.messages if "of pauses" in message)
+    assert "3s of pauses" in warning and "'claims/*:max_attempts=0'" in warning

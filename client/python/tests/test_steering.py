@@ -174,7 +174,7 @@ def test_an_open_queue_keeps_workers_and_results_waiting_until_it_is_finished(bo
     with ThreadPoolExecutor() as pool:
         worker = pool.submit(relay.board.work, "claims/*", lambda lease: 2, until_empty=True)
         for _ in range(2):  # It has seen the empty queue, and counts again.
-            relay.await_request(b"/queue?pattern=claims%2F%2A ")
+            relay.await_request(b'"asks":"idle"')
         board.post("claims/a", 1)
         board.finish_queue("claims/*")
         assert [item.result for item in board.results("claims/*", wait=60)] == [2]

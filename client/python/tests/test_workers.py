@@ -1,11 +1,14 @@
 """The defaults and endings of workers, and the deadline for draining."""
 
 import asyncio
+import os
 import signal
+import subprocess
 import threading
+from pathlib import Path
 
 import pytest
-from systems import needs_sigterm, send_signal, status_after
+from systems import needs_program, needs_sigterm, send_signal, status_after
 
 import raftboard
 from raftboard import Item, Stuck, WorkSummary
@@ -124,6 +127,23 @@ def test_a_second_signal_gives_the_item_back_and_ends_the_program(board, start_d
     program = start_draining(WORKERS[kind], number)
     send_signal(program, number)
     assert program.wait(60) == status_after(number)
+    assert (only_item(board).status, only_item(board).attempts) == ("ready", 0)
+
+
+@needs_program("unshare")
+@pytest.mark.parametrize("kind", WORKERS)
+def test_a_second_sigterm_ends_the_first_process_of_a_container(board, start_script, kind):
+    container = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"]
+    if subprocess.run([*container, "true"], capture_output=True, check=False).returncode:
+        pytest.skip("this user cannot make a namespace for processes")
+    board.post("claims/a", 1)
+    program = start_script(f"import os\nassert os.getpid() == 1{JOBS}{WORKERS[kind]}", under=container)
+    assert program.stdout.readline() == "started\n"
+    worker = int(Path(f"/proc/{program.pid}/task/{program.pid}/children").read_text())
+    os.kill(worker, signal.SIGTERM)
+    assert "once it has finished claims/a" in program.stderr.readline()
+    os.kill(worker, signal.SIGTERM)
+    assert program.wait(60) == 128 + signal.SIGTERM
     assert (only_item(board).status, only_item(board).attempts) == ("ready", 0)
 
 

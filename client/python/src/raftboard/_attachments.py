@@ -8,8 +8,8 @@ import base64
 import errno
 import io
 import socket
-from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, suppress
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from datetime import datetime
 from pathlib import Path
 from typing import BinaryIO
@@ -314,22 +314,17 @@ async def store_outputs(
     return {"attachments": references(files)} if files else {}
 
 
-@asynccontextmanager
-async def keeping_refused(hold: Hold, run: Runner, completion: Object, hidden: Hidden = None) -> AsyncIterator[None]:
-    """Keep a job's result and outputs on this machine if the completion in the block finds no room, or no node."""
+async def keep_refused(hold: Hold, run: Runner, error: Error, completion: Object, hidden: Hidden = None) -> None:
+    """Keep a job's result and outputs on this machine if the completion has found no room, or no node."""
     space = hold.workspace
-    try:
-        yield
-    except Error as error:
-        # Without a worker, the caller still has the result, and no later attempt would look for it.
-        has_worker = space.worker or (space.inherited and space.outputs)
-        if has_worker and error.code in ("too_large", "limit_board_bytes", "limit_attachments"):
-            with suppress(OSError):  # The refusal says more than a full disk would.
-                _keep_outputs(hold, space.outputs or space.directory("out"), completion, hidden)
-                await _note_after(hold, run, error)
-        elif space.worker and isinstance(error, Unavailable):
-            keep_unanswered(hold, completion, hidden)
-        raise
+    # Without a worker, the caller still has the result, and no later attempt would look for it.
+    has_worker = space.worker or (space.inherited and space.outputs)
+    if has_worker and error.code in ("too_large", "limit_board_bytes", "limit_attachments"):
+        with suppress(OSError):  # The refusal says more than a full disk would.
+            _keep_outputs(hold, space.outputs or space.directory("out"), completion, hidden)
+            await _note_after(hold, run, error)
+    elif space.worker and isinstance(error, Unavailable):
+        keep_unanswered(hold, completion, hidden)
 
 
 def keep_unanswered(hold: Hold, completion: Object, hidden: Hidden = None) -> None:
@@ -440,12 +435,8 @@ def share_patience(holds: Sequence[Hold]) -> None:
         hold.workspace.shared_patience = holds[0].workspace.patience()
 
 
-@contextmanager
-def excusing_full_disk(holds: Sequence[Hold]) -> Iterator[None]:
-    try:
-        yield
-    except OSError as error:
-        uses_files = any(hold.workspace.outputs or hold.grant.get("has_attachments") for hold in holds)
-        if uses_files and error.errno in (errno.ENOSPC, errno.EDQUOT):
-            raise NoRoomOnDisk(error) from error
-        raise
+def excuse_full_disk(holds: Sequence[Hold], error: OSError) -> None:
+    """Raise an error that postpones the items instead, if the disk has no room for their files."""
+    uses_files = any(hold.workspace.outputs or hold.grant.get("has_attachments") for hold in holds)
+    if uses_files and error.errno in (errno.ENOSPC, errno.EDQUOT):
+        raise NoRoomOnDisk(error) from error

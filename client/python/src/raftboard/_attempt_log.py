@@ -31,6 +31,7 @@ from ._variables import Variable
 
 TAIL_BYTES = 32 << 10
 MAX_LINE_BYTES = 512  # Of a progress text, and of the reason of a failure.
+NO_TOTALS = Totals()
 
 
 @dataclass(frozen=True)
@@ -71,7 +72,7 @@ class AttemptLog:
         self._printed = self._sent = 0  # How many bytes of output were written, and how many of them are sent.
         self._printed_at = 0.0
         self._progress: str | None = None
-        self._totals = self._totals_sent = Totals()
+        self._totals = self._totals_sent = NO_TOTALS
         self._count_refused = False
         self._counts_file: CountsFile | None = None
         self._changes = self._changes_sent = 0  # These count the changes to the progress and the counts.
@@ -139,20 +140,15 @@ class AttemptLog:
             self._rows_shown += self._add(self._rows.flush(), last)
         self._announce()
 
-    @contextmanager
-    def capturing(self, enabled: bool) -> Iterator[None]:
-        def write(text: str) -> None:
-            # A task that the job has started may outlive the attempt. What it prints then is not this attempt's output.
-            if self.closed_at == math.inf:
-                self.write(text)
+    def write_printed(self, text: str) -> None:
+        # A task that the job has started may outlive the attempt. What it prints then is not this attempt's output.
+        if self.closed_at == math.inf:
+            self.write(text)
 
-        try:
-            with printing_to(write if enabled else None):
-                yield
-        finally:
-            if self._rows or self._unsettled:
-                self.write("\n")
-                self.show_rows(last=True)
+    def end_line(self) -> None:
+        if self._rows or self._unsettled:
+            self.write("\n")
+            self.show_rows(last=True)
 
     def write_cause(self, cause: BaseException, prefix: str = "") -> None:
         """Log an exception once, however many handlers and items of a batch it passes."""
@@ -229,7 +225,8 @@ class AttemptLog:
             return self._totals
 
     def unsent_totals(self) -> Totals | None:
-        return None if (totals := self.totals()) == self._totals_sent else totals
+        totals = self.totals()
+        return None if totals is self._totals_sent or totals == self._totals_sent else totals
 
     def resend_if_newer_than(self, totals: Totals) -> None:
         """Report the totals again if they have changed since `totals`.
@@ -281,7 +278,10 @@ class AttemptLog:
         self.closed_at = now()
         self._last = last
         self._cause = None
-        self.show_rows(last=True)
+        if self._rows or self._unsettled:
+            self.show_rows(last=True)
+        else:
+            self._announce()
 
     @property
     def _has_content(self) -> bool:
@@ -365,7 +365,7 @@ class _JobLogger(logging.Logger):
         self.addHandler(_AttemptLogHandler(attempt_log))
 
     def handle(self, record: logging.LogRecord) -> None:
-        with printing_to(None):  # The program's own handler would print the line into the log once more.
+        with Capturing(None):  # The program's own handler would print the line into the log once more.
             super().handle(record)
 
     def isEnabledFor(self, level: int) -> bool:
@@ -466,7 +466,8 @@ class Reporter:
 
     def last_reports(self, attempt_logs: Iterable[AttemptLog]) -> list[Report]:
         """Make the reports that go with a request which ends these attempts."""
-        return self._make_reports([each for each in attempt_logs if each.has_last_report], MOST_BYTES, ending=True)
+        due = [each for each in attempt_logs if each.has_last_report]
+        return self._make_reports(due, MOST_BYTES, ending=True) if due else []
 
     def is_unanswered(self, attempt_log: AttemptLog) -> bool:
         return attempt_log in self._unanswered
@@ -549,7 +550,7 @@ class Reporter:
 
 # Capturing what a job prints
 
-_log_of_prints: Variable[Callable[[str], None] | None] = Variable("raftboard_capture", default=None)
+_log_of_prints: Variable[AttemptLog | None] = Variable("raftboard_capture", default=None)
 _installing = threading.Lock()
 
 
@@ -563,28 +564,33 @@ class _Tee:
         return getattr(self._stream, name)
 
     def write(self, text: str) -> int:
-        with printing_to(None):  # The stream may lead to an earlier _Tee, which must not log it again.
+        with Capturing(None):  # The stream may lead to an earlier _Tee, which must not log it again.
             written = self._stream.write(text)
-        if log := _log_of_prints.get():
-            log(text)
+        if attempt_log := _log_of_prints.get():
+            attempt_log.write_printed(text)
         return written
 
     def writelines(self, lines: Iterable[str]) -> None:
         self.write("".join(lines))
 
 
-@contextmanager
-def printing_to(log: Callable[[str], None] | None) -> Iterator[None]:
-    """Copy what a job prints into that job's log, even while other jobs print to the same stdout and stderr."""
-    for name in ("stdout", "stderr") if log else ():
-        with _installing:
-            if not isinstance(stream := getattr(sys, name), _Tee | None):
-                setattr(sys, name, _Tee(stream))
-    token = _log_of_prints.set(log)
-    try:
-        yield
-    finally:
-        _log_of_prints.reset(token)
+class Capturing:
+    """Copies what the block prints into an attempt's log, or into none, even while other jobs print too."""
+
+    def __init__(self, attempt_log: AttemptLog | None) -> None:
+        self._attempt_log = attempt_log
+
+    def __enter__(self) -> None:
+        for name in ("stdout", "stderr") if self._attempt_log else ():
+            with _installing:
+                if not isinstance(stream := getattr(sys, name), _Tee | None):
+                    setattr(sys, name, _Tee(stream))
+        self._token = _log_of_prints.set(self._attempt_log)
+
+    def __exit__(self, *_exception: object) -> None:
+        _log_of_prints.reset(self._token)
+        if self._attempt_log:
+            self._attempt_log.end_line()
 
 
 # Progress bars

@@ -101,8 +101,17 @@ def prerequisites(row: Object) -> list[str]:
 @dataclass(frozen=True)
 class Backlog:
     requests: list[Object]
-    value_bytes: dict[str, int]  # By key.
+    values: dict[str, bytes]  # The JSON of each item's value, by key. The rows of the requests lack it.
     files: dict[str, Found]
+
+    def encode(self, body: Object) -> bytes:
+        """Encode one of the requests, with the values of its items."""
+        pieces = [b'{"items":[']
+        for row in body["items"]:
+            pieces += encode(row)[:-1], b',"value":', self.values[row["key"]], b"},"
+        pieces[-1] = b"}],"
+        pieces.append(encode({name: member for name, member in body.items() if name != "items"})[1:])
+        return b"".join(pieces)
 
 
 def prepare(items: Iterable[Item]) -> Backlog:
@@ -113,12 +122,12 @@ def prepare(items: Iterable[Item]) -> Backlog:
     dependents = Counter(need for row in rows for need in prerequisites(row))
     digest = hashlib.sha256()
     starts: list[int] = []  # The index of each request's first row.
-    value_bytes = {}
+    values = {}
     size = needs = 0  # The bytes and the prerequisites of the request that is being filled.
     for index, row in enumerate(rows):
-        value = encode(row["value"])
-        value_bytes[row["key"]] = len(value)
-        digest.update(f"{row['key']} {len(value)} ".encode() + value)
+        value = values[row["key"]] = encode(row.pop("value"))
+        digest.update(f"{row['key']} {len(value)} ".encode())
+        digest.update(value)
         if row["key"] in dependents:  # The board must not purge it before its dependents arrive.
             row["expected_dependents"] = dependents[row["key"]]
         row_needs = prerequisites(row)
@@ -136,7 +145,7 @@ def prepare(items: Iterable[Item]) -> Backlog:
         {"items": rows[start:end], "skip_existing": True, "backlog": backlog | {"offset": start}}
         for start, end in pairwise([*starts, len(rows)])
     ]
-    return Backlog(requests, value_bytes, files)
+    return Backlog(requests, values, files)
 
 
 def _ordered(items: Iterable[Item]) -> Iterable[Item]:
@@ -218,7 +227,7 @@ async def _declared_by_posting(client: Client, backlog: Backlog, board: Object) 
     On a node that runs with `dev --any-key`, a post declares a namespace for its key's first segment if that has none.
     Only such a node accepts a read of an undeclared key. So one read shows whether the post will declare a namespace.
     """
-    folders = {f"{key.partition('/')[0]}/**": key for key in backlog.value_bytes if "/" in key}
+    folders = {f"{key.partition('/')[0]}/**": key for key in backlog.values if "/" in key}
     coming = []
     for pattern, key in folders.items():
         if any(may_overlap(pattern, namespace["pattern"]) for namespace in board["namespaces"]):
@@ -236,7 +245,7 @@ async def _declared_by_posting(client: Client, backlog: Backlog, board: Object) 
 
 def _check_items(backlog: Backlog, board: Object) -> None:
     namespaces = [(compile_pattern(namespace["pattern"]), namespace) for namespace in board["namespaces"]]
-    for key, size in backlog.value_bytes.items():
+    for key, value in backlog.values.items():
         namespace = next((namespace for pattern, namespace in namespaces if pattern.fullmatch(key)), None)
         if not namespace or namespace["mode"] != "leased":
             leased = ", ".join(each["pattern"] for _, each in namespaces if each["mode"] == "leased") or "none"
@@ -246,7 +255,7 @@ def _check_items(backlog: Backlog, board: Object) -> None:
                 f"use keys in a leased namespace ({leased}), or add one with board.add_namespace(pattern, 'leased')",
                 key=key,
             )
-        if size > (limit := namespace.get("max_value_bytes") or board["max_value_bytes"]):
+        if (size := len(value)) > (limit := namespace.get("max_value_bytes") or board["max_value_bytes"]):
             raise Error.make(
                 "too_large",
                 f"the value of {key} has {size} bytes and the limit is {limit}, {NOTHING_POSTED}",
@@ -259,7 +268,7 @@ def _check_items(backlog: Backlog, board: Object) -> None:
 
 async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
     author = client._config.name or (await client._send(get("/v1/whoami")))["principal"]
-    sizes = {row["key"]: _item_size(row, backlog.value_bytes[row["key"]], author) for row in _unsent(backlog, board)}
+    sizes = {row["key"]: _item_size(row, len(backlog.values[row["key"]]), author) for row in _unsent(backlog, board)}
     room = board.get("room") or {"board_bytes": max(0, board["max_board_bytes"] - board["bytes"])}
     room = room | board.get("disk_room", {})
     if all(need <= COMFORTABLE * left for _, need, left in _demands(sizes, room)):
@@ -325,7 +334,7 @@ async def _listing(client: Client, board: Object, backlog: Backlog) -> AsyncIter
         await client._send(get("keys", pattern="**", limit=1))
     except Forbidden:
         declared = [namespace["pattern"] for namespace in board["namespaces"]]
-        patterns = [text for text in declared if any(map(compile_pattern(text).fullmatch, backlog.value_bytes))]
+        patterns = [text for text in declared if any(map(compile_pattern(text).fullmatch, backlog.values))]
     for pattern in patterns:
         async for row in client._rows(get("keys", pattern=pattern, limit=1000), "keys"):
             yield row

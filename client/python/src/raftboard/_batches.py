@@ -8,13 +8,13 @@ import asyncio
 import inspect
 import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence, Set
-from concurrent.futures import Future, InvalidStateError
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from ._attachments import excusing_full_disk, keep_unanswered, share_patience, store_outputs
+from ._attachments import keep_unanswered, share_patience, store_outputs
+from ._attempt_log import Capturing
 from ._causes import (
     RetryAfter,
     StopWork,
@@ -24,7 +24,7 @@ from ._causes import (
     is_stray_cancellation,
     postponement,
 )
-from ._claiming import ChainedClaim, Claim, as_agent, attempt_limit, claim_block
+from ._claiming import AsAgent, Claim, attempt_limit, claim_block
 from ._disk import Hidden
 from ._engine import log, now
 from ._errors import (
@@ -32,24 +32,26 @@ from ._errors import (
     LeaseLost,
     RateLimited,
     Unavailable,
-    UnknownOutcome,
     check_granted,
     name_commands_for_room,
     refusal,
     refused,
 )
-from ._holding import Hold, failure_request, release_for, send_with_reports, warn_of_inputs
+from ._holding import Hold, SharedRenewals, failure_request, release_for, send_with_reports, warn_of_inputs
 from ._job_context import writes_under
+from ._latch import Latch
 from ._lease import AsyncLease, ItemGrant
 from ._patterns import queue_pattern
+from ._presence import Slot
 from ._queue import QueueCalls
-from ._records import Object, Result, decode, encode, millis
+from ._records import Object, Result, encode, millis
 from ._request import Request, post
 from ._session import MAX_BODY_BYTES, Session
-from ._step_ending import finishing_steps, outcomes_after_steps
+from ._slots import SlotClaim
+from ._step_ending import FinishingSteps, outcomes_after_steps
 from ._stopping import run_until_halted
 from ._summary import WorkSummary
-from ._worker import BaseWorker, Flag, WorkOptions, is_transient, logging_cause, name_some
+from ._worker import BaseWorker, ExplainingErrors, Flag, WorkOptions, name_some
 from ._worker_log import outlook
 
 
@@ -189,7 +191,7 @@ class BatchCalls(QueueCalls):
             results = function(leases)
             if not inspect.isawaitable(results):
                 raise StopWork("AsyncBoard.work_batch needs an async function: use connect() for a plain one")
-            with leases[0]._held.attempt_log.capturing(capture_output):
+            with Capturing(leases[0]._hold.attempt_log if capture_output else None):
                 return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
         worker = BatchWorker(self, pattern, options, call, size)
@@ -201,7 +203,6 @@ class BatchCalls(QueueCalls):
 MAX_BATCH = 256
 FINISH = "claims/finish"
 ITEM_OVERHEAD = 512  # Bytes for a handle and the names around it.
-RENEWALS_MEET_IN = 0.01  # A heartbeat waits for so many seconds, so that other heartbeats can share its request.
 
 
 def check_size(name: str, size: int) -> None:
@@ -262,10 +263,6 @@ def in_parts(endings: Sequence[Ending]) -> Iterator[list[Ending]]:
         yield part
 
 
-def finish_request(endings: Sequence[Ending]) -> Request:
-    return Request("POST", FINISH, _joined(endings, [ending.request.body for ending in endings]))
-
-
 def _joined(endings: Sequence[Ending], bodies: Sequence[bytes]) -> bytes:
     """Join the bodies of the single requests, so that no result is encoded twice."""
     items = []
@@ -275,8 +272,8 @@ def _joined(endings: Sequence[Ending], bodies: Sequence[bytes]) -> bytes:
     return b'{"items":[%b]}' % b",".join(items)
 
 
-async def send_endings(session: Session, endings: Sequence[Ending], request: Request) -> Object:
-    """Send a finish_request, and note which leases it ends.
+async def send_endings(session: Session, endings: Sequence[Ending]) -> Object:
+    """End several leases in one request, and note which have ended.
 
     The answer is empty if the request is too large. The caller then ends the leases one by one.
     """
@@ -286,7 +283,8 @@ async def send_endings(session: Session, endings: Sequence[Ending], request: Req
         ending.hold.ending = True
     try:
         bodies = [(ending.hold.attempt_log, ending.request.body) for ending in endings]
-        answer = await send_with_reports(session, request, bodies, partial(_joined, endings))
+        request = Request("POST", FINISH, _joined(endings, [body for _, body in bodies]))
+        answer = await send_with_reports(session, session.send, request, bodies, partial(_joined, endings))
     except Error as error:
         if error.code == "too_large":
             return {}
@@ -306,13 +304,23 @@ async def send_endings(session: Session, endings: Sequence[Ending], request: Req
 async def finish_each(session: Session, endings: Sequence[Ending]) -> list[Object]:
     """Return the board's answer for each ending, whether it is a refusal or not."""
     rows: list[Object] = []
-    for part in in_parts(endings):
-        answer = await send_endings(session, part, finish_request(part))
-        rows += answer["results"] if answer else [await _finish_alone(ending) for ending in part]
+    if any(ending.hold.sync for ending in endings):  # The worker's `sync` joins them.
+        for row in await finish_side_by_side(endings):
+            if isinstance(row, BaseException):
+                raise row
+            rows.append(row)
+    else:
+        for part in in_parts(endings):
+            answer = await send_endings(session, part)
+            rows += answer["results"] if answer else [await _finish_alone(ending) for ending in part]
     for ending in endings:
         if ending.hold.loss():
             ending.hold.reported = True
     return rows
+
+
+async def finish_side_by_side(endings: Sequence[Ending]) -> list[Object | BaseException]:
+    return await asyncio.gather(*map(_finish_alone, endings), return_exceptions=True)
 
 
 async def _finish_alone(ending: Ending) -> Object:
@@ -324,39 +332,6 @@ async def _finish_alone(ending: Ending) -> Object:
         return {"key": ending.hold.grant["key"], **error.json}
 
 
-class SharedRenewals:
-    """Sends the heartbeats of leases that were granted together, and so fall due together, in one request."""
-
-    def __init__(self, session: Session) -> None:
-        self._session = session
-        self._due: set[str] = set()  # The handles of the leases that the next request renews.
-        # The task that will send that request. Its result has the board's answer for each handle.
-        self._round: asyncio.Task[dict[str, Object]] | None = None
-
-    async def send(self, heartbeat: Request) -> Object:
-        if "extend_ms" in decode(heartbeat.body):
-            return await self._session.send(heartbeat)
-        handle = heartbeat.path.split("/")[1]
-        self._due.add(handle)
-        if not self._round:
-            self._round = asyncio.create_task(self._renew(heartbeat))
-            # Reading the exception keeps asyncio from logging one that came after every lease had ended.
-            self._round.add_done_callback(lambda task: task.cancelled() or task.exception())
-        row = (await asyncio.shield(self._round))[handle]
-        if "code" in row:
-            raise refusal(row)
-        return row
-
-    async def _renew(self, like: Request) -> dict[str, Object]:
-        await asyncio.sleep(RENEWALS_MEET_IN)
-        due = self._due
-        # From here on, a heartbeat begins the next round.
-        self._due = set()
-        self._round = None
-        answer = await self._session.send(replace(like, path="claims/heartbeat", body=encode({"leases": list(due)})))
-        return {row["lease"]: row for row in answer["results"]}
-
-
 class BatchClaim(Claim):
     """A claim of several items by pattern."""
 
@@ -364,67 +339,19 @@ class BatchClaim(Claim):
 
     def __init__(self, session: Session, count: int, **body: object) -> None:
         super().__init__(session, count=count, **body)
-        self._granted_to: str | None = None  # The loop (a session on the board) that got the last grant.
-        self._endings: Sequence[Ending] = ()
-
-    async def again(self) -> None:
-        """Claim the next batch once `holds` is empty.
-
-        The claim is made in the same loop as before, since a board allows only a limited number of loops.
-        """
-        try:
-            await self._add(post(self.route, **self.body, loop=self._granted_to))
-        except Error as error:
-            if error.code not in ("loop_ended", "not_found"):
-                raise
-
-    async def finish(self, endings: Sequence[Ending], request: Request) -> None:
-        """Send a finish_request. The leases that it does not end stay as they are."""
-        self._endings = endings
-        # An earlier request that got no answer must not be repeated, because it would not match these endings.
-        self._unanswered = None
-        await self._send_shielded(request)
-
-    async def _add(self, request: Request) -> None:
-        known = len(self.holds)
-        await self._send_shielded(request)
-        await asyncio.gather(*(hold.start() for hold in self.holds[known:]))
-
-    async def _send_shielded(self, request: Request) -> None:
-        self._asking = asyncio.create_task(self._send(request))
-        await asyncio.shield(self._asking)  # Even if this call is cancelled, `close` must learn what was granted.
 
     async def _request(self, request: Request) -> None:
         sent = now()
-        try:
-            answer = await (self._finish(request) if request.path == FINISH else self._claim(request))
-        except Error as error:
-            if not isinstance(error, Unavailable | RateLimited):
-                self._unanswered = None
-            raise
-        self._unanswered = None
+        self.answer = await self.session.send(request)
         renewals = SharedRenewals(self.session)
-        for grant in answer.get("claims", ()):
+        for grant in self.answer.get("claims", ()):
             self.holds.append(hold := self._hold(grant, sent))
             hold.send_renewal = renewals.send
 
-    async def _finish(self, request: Request) -> Object:
-        return await send_endings(self.session, self._endings, request)
-
-    async def _claim(self, request: Request) -> Object:
-        self.answer = await self.session.send(request)
-        if self.answer["outcome"] == "ok":
-            self._granted_to = self.answer.get("loop")
-        return self.answer
-
     async def _give_back(self, cause: BaseException | None) -> None:
         await self._learn_grants()
-        # `given_up` means that the job was told to stop, while the lease is still valid on the board.
-        # `reported` means that the caller has already heard that the lease is lost.
-        living = (hold for hold in self.holds if hold.given_up or not hold.loss())
-        left = [hold for hold in living if not (hold.ended or hold.reported)]
-        for part in in_parts([Ending(hold, self._release(hold, cause), "given_back") for hold in left]):
-            await send_endings(self.session, part, finish_request(part))
+        for part in in_parts([Ending(hold, self._release(hold, cause), "given_back") for hold in self._living()]):
+            await send_endings(self.session, part)
         # The base class ends the leases that are still open, one by one, and reports those that were lost.
         await super()._give_back(cause)
 
@@ -440,15 +367,13 @@ class BatchJob:
         self.session = self._holds[0].session
         self.name = name_some(lease.key for lease in leases)
         self.limit_at = max(hold.limit_at for hold in self._holds)
-        self.halted: Future[None] = Future()
-        self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
+        self.halted = Latch()
         for hold in self._holds:
-            hold.halted.add_done_callback(self._halt_if_last)
+            hold.halted.when_set(self._halt_if_last)
 
-    def _halt_if_last(self, _: object) -> None:
-        if all(hold.halted.done() or hold.ended for hold in self._holds):
-            with suppress(InvalidStateError):  # Another thread was first.
-                self.halted.set_result(None)
+    def _halt_if_last(self) -> None:
+        if all(hold.halted.is_set or hold.ended for hold in self._holds):
+            self.halted.set()
 
     def time_left(self) -> float | None:
         return None if self.limit_at == math.inf else max(self.limit_at - now(), 0.001)
@@ -501,7 +426,7 @@ def keep_log_for_failures(holds: Sequence[Hold], outcomes: Sequence[Any]) -> Non
 
 
 @dataclass
-class BatchWorker(BaseWorker[BatchClaim]):
+class BatchWorker(BaseWorker):
     """The worker loop for a function that takes several items at once."""
 
     function: Callable[[Sequence[AsyncLease]], Awaitable[list[Any]]]
@@ -511,33 +436,25 @@ class BatchWorker(BaseWorker[BatchClaim]):
         super().__post_init__()
         check_size("size", self.size)
 
-    def _new_claim(self, body: Object) -> BatchClaim:
-        # A retried item runs alone, because it may be the one that makes the function fail.
-        return BatchClaim(self.client._session, self.size, retries_alone=True, **body)
+    def _new_claim(self, slot: Slot) -> SlotClaim:
+        return SlotClaim(self._sync, slot, self.size)
 
-    async def _acquire(self, claim: Claim) -> None:
-        """Claim a batch, but first let a slot that already waits for items fill its own.
+    async def _work(self, claim: SlotClaim) -> bool:
+        """The next batch is claimed in a request of its own, and not together with the results.
 
-        If the queue limits how many items may run, the two slots would otherwise each get only a part of a batch.
+        A result may have to wait for room on the board, and the new items would use up their time limit meanwhile.
         """
-        async with self._idle_wait:  # The slot that waits for items holds this lock.
-            pass
-        await super()._acquire(claim)
+        if not (holds := [hold for hold in claim.holds if not hold.loss()]):
+            return False
+        await self._work_on(claim, holds)
+        claim.holds = [hold for hold in claim.holds if hold not in holds or hold.given_up]
+        return not claim.holds and claim.is_reusable
 
-    async def _work_through(self, claim: BatchClaim) -> None:
-        while (holds := [hold for hold in claim.holds if not hold.loss()]) and not self._stopping:
-            with self._working_on(claim, holds):
-                leases = [AsyncLease(hold, self.client) for hold in holds]
-                if ready := await self._fetch_inputs(claim, leases):
-                    async with self._storing_failed(holds):
-                        await self._attempt(claim, ready)
-            claim.holds = [hold for hold in claim.holds if hold not in holds or hold.given_up]
-            # The next batch is claimed in a request of its own, and not together with the results. A result may have to
-            # wait for room on the board, and the new items would use up their time limit meanwhile.
-            if not claim.holds and self._claims_with_completion(claim) and not self._idle_wait.locked():
-                await self.client._run(claim.again())
+    async def _attempt_all(self, claim: SlotClaim, leases: Sequence[AsyncLease]) -> None:
+        if ready := await self._fetch_inputs(claim, leases):
+            await self._attempt(claim, ready)
 
-    async def _fetch_inputs(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
+    async def _fetch_inputs(self, claim: SlotClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
         """Download the items' files, and return the leases for which the job must run.
 
         The other attempts end here: their files did not arrive, or this machine has kept an earlier attempt's output.
@@ -573,15 +490,15 @@ class BatchWorker(BaseWorker[BatchClaim]):
             await self._finish(claim, list(failed), list(failed.values()), shared=False)
         return tuple(lease for lease in leases if lease not in failed)
 
-    async def _attempt(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> None:
+    async def _attempt(self, claim: SlotClaim, leases: Sequence[AsyncLease]) -> None:
         fatal: BaseException | None = None  # An error that stops the whole worker.
         shared = False  # The call has failed as a whole, so no single item is to blame.
         holds = [lease._held for lease in leases]
         holds[0].attempt_log.share_with([hold.attempt_log for hold in holds[1:]])
         try:
             warn_of_inputs(holds)
-            with writes_under(holds), logging_cause(holds[0]), excusing_full_disk(holds), as_agent(claim, holds):
-                async with finishing_steps(lambda: holds, self.client._run):
+            with writes_under(holds), ExplainingErrors(holds), AsAgent(claim, holds):
+                async with FinishingSteps(lambda: holds, self.client._run):
                     outcomes = await outcomes_after_steps(holds, await self.function(leases), self.client._run)
             for hold, outcome in zip(holds, outcomes, strict=True):
                 if isinstance(outcome, BaseException):
@@ -618,7 +535,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         if fatal:
             raise fatal
 
-    async def _finish(self, claim: BatchClaim, leases: Sequence[AsyncLease], outcomes: list[Any], shared: bool) -> None:
+    async def _finish(self, claim: SlotClaim, leases: Sequence[AsyncLease], outcomes: list[Any], shared: bool) -> None:
         """End as many items as possible in one request.
 
         The remaining items, and those that the board refuses, are ended one by one. `shared` says that the function
@@ -638,31 +555,27 @@ class BatchWorker(BaseWorker[BatchClaim]):
             with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
                 park = self._is_last(lease) or hold.is_hopeless(outcome, shared) or is_oversized
                 endings.append(Ending.of(hold, outcome, retry_after=self.options.retry_after, park=park))
-        errors: dict[Hold, Error] = {}  # The first is raised at the end, so that it costs no other item its result.
-        for part in in_parts(endings):
-            try:
-                await self._send(claim, part)
-            except Error as error:
-                errors |= {ending.hold: error for ending in part}
-                if isinstance(error, Unavailable) and self._stopping:
-                    errors |= {ending.hold: error for ending in endings if not ending.hold.ended}
-                    break  # Each further part would hold up the stop for a whole timeout.
+        for ending in endings:
+            ending.hold.fails_with_batch = shared
+        errors = await self._send(claim, endings)  # The first is raised at the end, so that it costs no other result.
         # These leases have ended as the joint requests asked.
         together = {ending.hold for ending in endings if ending.hold.ended == ending.how}
         ended = [(lease, outcome) for lease, outcome in items if lease._held in together]
         self._report([(lease, outcome) for lease, outcome in ended if lease._held.ended == "failed"], shared)
         rest = [(lease, outcome) for lease, outcome in items if not (lease._held in together or lease._held in errors)]
-        errors |= await self._finish_one_by_one(rest, shared)
+        errors |= await self._finish_one_by_one(claim, rest, shared)
         if errors:
             raise next(iter(errors.values()))
 
-    async def _finish_one_by_one(self, items: Sequence[tuple[AsyncLease, Any]], shared: bool) -> dict[Hold, Error]:
+    async def _finish_one_by_one(
+        self, claim: SlotClaim, items: Sequence[tuple[AsyncLease, Any]], shared: bool
+    ) -> dict[Hold, Error]:
         """Results go first, because they cost the most to make again."""
         errors: dict[Hold, Error] = {}
         lost: dict[str, LeaseLost] = {}
         for lease, outcome in sorted(items, key=lambda item: isinstance(item[1], BaseException)):
             try:
-                await self._finish_alone(lease, outcome, shared)
+                await self._finish_alone(claim, lease, outcome, shared)
             except LeaseLost as error:
                 lost[lease.key] = error
             except Error as error:
@@ -674,38 +587,42 @@ class BatchWorker(BaseWorker[BatchClaim]):
             log.warning("the worker gives up %s: %s", name_some(lost), lost[min(lost)].message)
         return errors
 
-    async def _send(self, claim: BatchClaim, endings: Sequence[Ending]) -> None:
-        """Keep trying while a lease lives, because giving up would throw finished work away."""
-        request, failures = finish_request(endings), 0
-        while True:
-            try:
-                return await self.client._run(claim.finish(endings, request))
-            except Error as error:
-                if not is_transient(error):
-                    return  # Each item meets the refusal again when it is sent alone.
-                if all(ending.hold.final_loss() for ending in endings) or self._stopping:
-                    raise
-                if isinstance(error, UnknownOutcome):
-                    request = replace(request, key=error.idempotency_key)
-                await self._pause(error, failures)
-                failures += 1
+    async def _send(self, claim: SlotClaim, endings: Sequence[Ending]) -> dict[Hold, Error]:
+        """Keep trying while a lease lives, because giving up would throw finished work away.
+
+        Return the errors of an outage that has outlasted that. An item meets any other again when it is sent alone.
+        """
+        run, failures = self.client._run, 0
+        while endings:
+            rows = await run.run(run.errand(claim.end_all(partial(finish_side_by_side, endings))))
+            errors = {}
+            for ending, row in zip(endings, rows, strict=True):
+                if isinstance(row, Error):
+                    errors[ending.hold] = row
+                elif isinstance(row, BaseException):
+                    raise row
+            if self._stopping or all(hold.final_loss() for hold in errors):
+                return errors
+            endings = [ending for ending in endings if ending.hold in errors]
+            await self._pause(errors[endings[0].hold], failures)
+            failures += 1
+        return {}
 
     def _report(self, failed: Sequence[tuple[AsyncLease, BaseException]], shared: bool) -> None:
         if shared and failed:
             keys = name_some(lease.key for lease, _ in failed)
             lease, error = failed[0]
-            self._failures.add(f"the batch of {keys} failed{outlook(lease._held, self.pattern)}", lease.key, error)
+            self._failures.add(f"the batch of {keys} failed{outlook(lease._held)}", lease.key, error)
             return
         for lease, error in failed:
             self._log_failure(lease, error)
 
-    async def _finish_alone(self, lease: AsyncLease, outcome: Any, shared: bool) -> None:
+    async def _finish_alone(self, claim: SlotClaim, lease: AsyncLease, outcome: Any, shared: bool) -> None:
         if lease._held.is_stopped:
             lease.check()
+        lease._held.fails_with_batch = False  # It gets a line of its own in the log.
         if not isinstance(outcome, BaseException):
-            alone = ChainedClaim(lease._held.session, max_attempts=None)
-            alone.holds = [lease._held]
-            await self._deliver(alone, lease, outcome)
+            await self._deliver(claim, lease, outcome)
         elif isinstance(outcome, StopWork):
             if not lease._held.ended:
                 await lease.release(refund=True)

@@ -6,6 +6,7 @@ from contextlib import AbstractContextManager, closing
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
+from ._attempt_log import Capturing
 from ._batches import BatchJob, BatchWorker, returned_for
 from ._board import AsyncBoard
 from ._causes import StopWork
@@ -351,9 +352,12 @@ class Board(Client):
         threads = JobThreads(interrupt)
         in_own_thread = _needs_own_thread(options, interrupt)
 
+        def job(lease: AsyncLease) -> Any:
+            with Capturing(lease._hold.attempt_log if capture_output else None):
+                return function(Lease(lease))
+
         async def call(lease: AsyncLease) -> Any:
-            job = lease._held.attempt_log.capturing(capture_output)(partial(function, Lease(lease)))
-            result = threads.run(job, lease._held) if in_own_thread else job()
+            result = threads.run(partial(job, lease), lease._hold) if in_own_thread else job(lease)
             if inspect.iscoroutine(result):
                 result.close()
                 raise StopWork("Board.work needs a plain function: use connect_async() for an async one")
@@ -391,15 +395,15 @@ class Board(Client):
         in_own_thread = _needs_own_thread(options, interrupt)
 
         def job(leases: Sequence[AsyncLease]) -> list[Any]:
-            results = function(tuple(map(Lease, leases)))
-            if inspect.iscoroutine(results):
-                results.close()
-                raise StopWork("Board.work_batch needs a plain function: use connect_async() for an async one")
-            return returned_for(leases, results)  # A generator does its work only now.
+            with Capturing(leases[0]._hold.attempt_log if capture_output else None):
+                results = function(tuple(map(Lease, leases)))
+                if inspect.iscoroutine(results):
+                    results.close()
+                    raise StopWork("Board.work_batch needs a plain function: use connect_async() for an async one")
+                return returned_for(leases, results)  # A generator does its work only now.
 
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:
-            run = leases[0]._held.attempt_log.capturing(capture_output)(partial(job, leases))
-            return threads.run(run, BatchJob(leases)) if in_own_thread else run()
+            return threads.run(partial(job, leases), BatchJob(leases)) if in_own_thread else job(leases)
 
         worker = BatchWorker(self._async, pattern, options, call, size)
         with closing(threads):

@@ -9,8 +9,8 @@ loop is closed. A *slot* is one of a worker's parallel places for a job, and has
 import asyncio
 import math
 import secrets
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import wraps
 from typing import Any, Generic, ParamSpec, TypeVar
@@ -25,7 +25,7 @@ from ._presence import Slot
 from ._records import Object, millis
 from ._request import Request, get, post
 from ._session import Session
-from ._step_ending import ending_steps
+from ._step_ending import EndingSteps
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -34,9 +34,6 @@ F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
 MAX_WAIT = 600.0  # The longest wait in one request.
 CLEANUP_TIME = 60.0
-# The board may pass a worker over, which means that it grants it no item for a while. The worker asks again after at
-# most so many seconds, because the reason may go away sooner than the board expects.
-MAX_PASSED_OVER_PAUSE = 2.0
 
 # A claim stops waiting when its answer has one of these pairs of `outcome` and `field`.
 FINAL_ANSWERS = (
@@ -44,12 +41,8 @@ FINAL_ANSWERS = (
     ("not_ready", "assigned"),
     ("not_ready", "deadlock"),
     ("timeout", "finished"),
-    ("timeout", "left_to_other_slots"),
-    ("timeout", "slot_paused"),
 )
 
-# With such a `field`, the board passes a worker over although the queue has items, and does not let it wait.
-PASSED_OVER = ("left_to_others", "backing_off", "riding_out")
 NO_ATTEMPT_LIMIT = 2**32 - 1
 
 
@@ -69,7 +62,7 @@ class Claim:
         self.holds: list[Hold] = []
         self.delivered = False  # The user's code has got the leases, so the attempt counts.
         self._refused_release: LeaseLost | None = None
-        self._asking: asyncio.Task[None] | None = None  # The latest request that may be granted leases.
+        self._asking: asyncio.Task[Any] | None = None  # The latest request that may be granted leases.
         # A request whose outcome is unknown. Repeating it shows what it was granted.
         self._unanswered: Request | None = None
         self._loop = ""  # A loop that may have a wait, or a grant of which this client has not heard.
@@ -85,7 +78,7 @@ class Claim:
         """Give back what is left when the block ends. This is the only method that runs in the caller's thread."""
         cause: BaseException | None = None
         try:
-            async with ending_steps(lambda: self.holds if self.delivered else (), run):
+            async with EndingSteps(lambda: self.holds if self.delivered else (), run):
                 yield
         except BaseException as error:
             cause = error
@@ -116,14 +109,13 @@ class Claim:
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
         deadline = now() + wait
-        failures = 0
         self._asking = asyncio.create_task(self._ask())
         await asyncio.shield(self._asking)  # Even if this call is cancelled, `close` must learn what was granted.
+        await self._wait_and_start(deadline)
+
+    async def _wait_and_start(self, deadline: float) -> None:
+        failures = 0
         while self._worth_waiting and (left := deadline - now()) > 0:
-            if self.slot and self.answer.get("field") in PASSED_OVER:
-                await self.slot.presence.log_reason_for_waiting(self.answer, self.slot.number)
-                await self.pause()
-                failures = 0
             try:
                 await self._wait(min(left, MAX_WAIT))
             except Error as error:
@@ -136,14 +128,6 @@ class Claim:
                 failures += 1
         await asyncio.gather(*(hold.start() for hold in self.holds))
 
-    async def pause(self) -> None:
-        await asyncio.sleep(min(self.answer["retry_after_ms"] / 1000, MAX_PASSED_OVER_PAUSE))
-
-    @property
-    def pauses_slot(self) -> bool:
-        """Whether only this slot was passed over, so that another of the worker may get an item."""
-        return self.answer.get("field") in ("left_to_other_slots", "slot_paused")
-
     def _waits_on_after(self, error: Error) -> bool:
         return isinstance(error, LeaseLost) or error.code in ("limit_waits", "loop_ended")
 
@@ -155,11 +139,14 @@ class Claim:
     async def _ask(self) -> None:
         while True:
             try:
-                return await self._send(post(self.route, **self.body, loop=await self._loop_of_slot()))
+                return await self._send(self._claim_request(await self._loop_of_slot()))
             except Error as error:
                 if not (self._slot_loop and error.code in ("loop_ended", "not_found") and "loop" in error.json):
                     raise
                 self._slot_loop = ""  # The slot's loop has expired while the slot was idle. Ask again in a new one.
+
+    def _claim_request(self, loop: str | None, wait: float | None = None) -> Request:
+        return post(self.route, **self.body, loop=loop, wait_ms=millis(wait))
 
     async def _loop_of_slot(self) -> str | None:
         if self.slot and not self._slot_loop:
@@ -176,7 +163,7 @@ class Claim:
 
     async def _wait(self, wait: float) -> None:
         await self._open_loop()
-        request = replace(post(self.route, **self.body, loop=self._loop, wait_ms=millis(wait)), wait=wait)
+        request = replace(self._claim_request(self._loop, wait), wait=wait)
 
         def let_it_arrive() -> None:
             if not limit.expired():
@@ -202,10 +189,8 @@ class Claim:
             self.holds = [self._hold(grant, sent) for grant in self.answer.get("results", [self.answer])]
 
     def _hold(self, grant: Object, sent: float) -> Hold:
-        hold = Hold(self.session, grant, sent, post(f"claims/{grant['lease']}/heartbeat"))
-        hold.slot = self.slot.number if self.slot else None
+        hold = Hold(self.session, grant, sent)
         hold.in_batch = "count" in self.body or len(self.answer.get("results", ())) > 1
-        hold.steps.knows_all = bool(self.slot and grant.get("no_steps"))
         self.session.ended_leases.watch(hold)
         return hold
 
@@ -317,6 +302,13 @@ class Claim:
                 await self._request(self._unanswered)
             self._unanswered = None
 
+    def _living(self) -> list[Hold]:
+        """Return the leases that are still valid on the board, as far as this client knows."""
+        # `given_up` means that the job was told to stop, while the lease is still valid on the board.
+        # `reported` means that the caller has already heard that the lease is lost.
+        valid = (hold for hold in self.holds if hold.given_up or not hold.loss())
+        return [hold for hold in valid if not (hold.ended or hold.reported)]
+
     async def _give_back(self, cause: BaseException | None) -> None:
         await self._learn_grants()
         for hold in self.holds:
@@ -329,35 +321,6 @@ class Claim:
                     if not hold.ended_elsewhere:
                         self._refused_release = error
         await self._close_loop()
-
-
-class ChainedClaim(Claim):
-    """A claim by pattern, whose lease is replaced by the next item's with each completion."""
-
-    async def complete(self, request: Request) -> None:
-        self._asking = asyncio.create_task(self._send(request))
-        await asyncio.shield(self._asking)  # Even if this call is cancelled, `close` must learn what was granted.
-        hold = self.holds[0]
-        # If a new lease came with the answer and needs no renewal yet, start its renewals here.
-        # That saves the worker a separate call to the engine.
-        if not (hold.over.is_set() or hold.needs_renewal):
-            hold.start_renewing()
-
-    async def _request(self, request: Request) -> None:
-        if not request.path.endswith("/complete"):
-            return await super()._request(request)
-        sent = now()
-        try:
-            answer = await self.holds[0].finish(request, "done")
-        except Error as error:
-            if not isinstance(error, Unavailable | RateLimited):
-                self._unanswered = None
-            raise
-        self._unanswered = None
-        if answer["outcome"] != "ok":  # A hook can answer with a conflict.
-            raise Error(answer)
-        if "lease" in answer.get("claim", {}):
-            self.holds = [self._hold(answer["claim"], sent)]
 
 
 class AdoptedClaim(Claim):
@@ -582,22 +545,25 @@ class _AgentInLoop:
             self.news_rev = max(self.news_rev, answer.get("news_rev", 0))
 
 
-@contextmanager
-def as_agent(claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
-    """Give the leases an agent while their job runs.
+class AsAgent:
+    """Gives the leases an agent while their job runs.
 
     If the client was given an `agent` or a `parent_agent`, the job's calls are still made as that agent, unless they
     are passed the lease.
     """
-    session = claim.session
-    shared = session.config.agent or session.config.parent_agent
-    agent = _AgentInLoop(claim, session._rev)
-    for hold in holds:
-        hold.agent, hold.separate = agent, not shared
-    try:
-        yield
-    finally:
-        for hold in holds:
+
+    def __init__(self, claim: Claim, holds: Sequence[Hold]) -> None:
+        self._claim, self._holds = claim, holds
+
+    def __enter__(self) -> None:
+        session = self._claim.session
+        shared = session.config.agent or session.config.parent_agent
+        agent = _AgentInLoop(self._claim, session._rev)
+        for hold in self._holds:
+            hold.agent, hold.separate = agent, not shared
+
+    def __exit__(self, *_exception: object) -> None:
+        for hold in self._holds:
             hold.agent = None  # A task that outlives the job must not act as the slot's next one.
 
 

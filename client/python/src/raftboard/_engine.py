@@ -18,10 +18,12 @@ import socket
 import sys
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
+from contextvars import copy_context
 from functools import partial
-from typing import Any, TypeVar, cast
+from typing import Any, Generic, TypeVar, cast
 
 from ._variables import forget_inherited
 
@@ -29,6 +31,7 @@ T = TypeVar("T")
 Coro = Coroutine[Any, Any, T]
 
 PARTING_TIME = 3.0  # How long a caller that is leaving waits for its clean-up.
+SIGNAL_POLL = 0.25
 
 log = logging.getLogger("raftboard")
 _jitter = random.SystemRandom()  # The program's seeded random numbers stay untouched.
@@ -101,11 +104,57 @@ def _addresses(host: Any, port: Any, **options: int) -> list[Any]:
     return found
 
 
+class Errand(Generic[T]):
+    """A coroutine that a caller has handed to the engine.
+
+    The caller waits for `done`, which is a future of its own event loop, or a lock that it has acquired once already.
+    """
+
+    __slots__ = ("context", "done", "engine", "is_lasting", "is_over", "task", "work")
+
+    def __init__(self, work: Coro[T], done: "asyncio.Future[None] | threading.Lock", is_lasting: bool) -> None:
+        self.work, self.done, self.is_lasting = work, done, is_lasting
+        self.engine, self.context = engine(), copy_context()
+        self.task: asyncio.Task[T] | None = None
+        self.is_over = False
+
+    def result(self) -> T:
+        assert self.task
+        return self.task.result()
+
+    def cancel(self) -> None:
+        if not self.is_over:
+            self.engine.after_errands(self._cancel)
+
+    def _cancel(self) -> None:
+        if self.task:
+            self.task.cancel()
+
+    async def linger(self, timeout: float) -> None:
+        """Wait on the engine for the errand, without ever cancelling it."""
+        if self.task:
+            await asyncio.wait([self.task], timeout=timeout)
+
+
+def _wake_all(futures: list[asyncio.Future[None]]) -> None:
+    for future in futures:
+        if not future.done():
+            future.set_result(None)
+
+
 class Engine:
-    """An event loop on a daemon thread. A process has one."""
+    """An event loop on a daemon thread. A process has one.
+
+    Waking another thread costs more than most errands do. So one wake-up takes all errands that have come meanwhile,
+    and one wake-up of a caller's event loop returns all that have ended together.
+    """
 
     def __init__(self) -> None:
         self.cleanups: set[concurrent.futures.Future[Any]] = set()
+        self.lasting: set[asyncio.Task[Any]] = set()  # The errands that the process waits for briefly when it exits.
+        self._errands: deque[Errand[Any]] = deque()
+        self._is_woken = threading.Lock()  # A flag. Nobody waits for it, because a signal handler may make a call.
+        self._ended: dict[asyncio.AbstractEventLoop, list[asyncio.Future[None]]] = {}
         self._lookups: dict[str, asyncio.Future[Any]] = {}
         self.loop = _new_loop()
         self.loop.getaddrinfo = self._resolve  # type: ignore[method-assign]
@@ -120,8 +169,47 @@ class Engine:
             self._lookups[name].add_done_callback(lambda _: self._lookups.pop(name).exception())
         return await asyncio.shield(self._lookups[name])
 
+    def start(self, errand: Errand[Any]) -> None:
+        self._errands.append(errand)
+        if self._is_woken.acquire(blocking=False):
+            self.loop.call_soon_threadsafe(self._start_errands)
+
+    def after_errands(self, function: Callable[[], object] | None = None) -> None:
+        """Start the errands so far, even if a signal has interrupted the thread that was to wake the engine."""
+        self.loop.call_soon_threadsafe(self._start_errands)
+        if function:
+            self.loop.call_soon_threadsafe(function)
+
+    def _start_errands(self) -> None:
+        if self._is_woken.locked():
+            self._is_woken.release()
+        while self._errands:
+            errand = self._errands.popleft()
+            errand.task = task = self.loop.create_task(errand.work, context=errand.context)
+            task.add_done_callback(partial(self._end, errand))
+            if errand.is_lasting:
+                self.lasting.add(task)
+
+    def _end(self, errand: Errand[Any], task: asyncio.Task[Any]) -> None:
+        errand.is_over = True
+        self.lasting.discard(task)
+        if not task.cancelled():
+            task.exception()  # Reading it keeps asyncio from logging one whose caller has left.
+        if not isinstance(done := errand.done, asyncio.Future):
+            return done.release()
+        if not self._ended:
+            self.loop.call_soon(self._wake_callers)
+        self._ended.setdefault(done.get_loop(), []).append(done)
+
+    def _wake_callers(self) -> None:
+        ended, self._ended = self._ended, {}
+        for loop, futures in ended.items():
+            with suppress(RuntimeError):  # The caller's loop is closed.
+                loop.call_soon_threadsafe(_wake_all, futures)
+
     def clean_up(self, work: Coro[T]) -> concurrent.futures.Future[T]:
         """Start work that must outlive its caller. The process waits briefly for it when it exits."""
+        self.after_errands()  # It must see what its caller's earlier calls have begun.
         future = asyncio.run_coroutine_threadsafe(work, self.loop)
         self.cleanups.add(future)
         future.add_done_callback(self.cleanups.discard)
@@ -134,6 +222,8 @@ _engine: Engine | None = None
 
 def engine() -> Engine:
     global _engine
+    if _engine:
+        return _engine
     with _lock:
         _engine = _engine or Engine()
         return _engine
@@ -153,6 +243,8 @@ if hasattr(os, "register_at_fork"):
 @atexit.register
 def _finish_cleanups() -> None:
     if _engine:
+        if lasting := _engine.lasting.copy():
+            _engine.clean_up(asyncio.wait(lasting))
         concurrent.futures.wait(_engine.cleanups.copy(), PARTING_TIME)
 
 
@@ -179,7 +271,20 @@ class Runner:
     """Waits for the engine under asyncio."""
 
     async def __call__(self, work: Coro[T]) -> T:
-        return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, engine().loop))
+        errand = self.errand(work)
+        try:
+            return await self.run(errand)
+        finally:
+            errand.cancel()  # A cancellation or Ctrl-C ends the request too.
+
+    def errand(self, work: Coro[T], *, is_lasting: bool = False) -> Errand[T]:
+        return Errand(work, asyncio.get_running_loop().create_future(), is_lasting)
+
+    async def run(self, errand: Errand[T]) -> T:
+        """Start an errand and wait for it, without ever cancelling it."""
+        errand.engine.start(errand)
+        await cast("asyncio.Future[None]", errand.done)
+        return errand.result()
 
     async def wait_for(self, future: concurrent.futures.Future[T]) -> T:
         """Wait for work that the engine already runs, without ever cancelling it."""
@@ -205,23 +310,34 @@ class Runner:
                 group.create_task(job())
 
 
+def _may_miss_signal() -> bool:
+    """A signal that comes just before a wait does not end it, and on Windows no signal does.
+
+    Such a thread waits in short slices, between which Python can run the signal's handler.
+    """
+    return sys.platform == "win32" or threading.current_thread() is threading.main_thread()
+
+
 class BlockingRunner(Runner):
     """Waits for the engine by blocking the calling thread."""
 
-    async def __call__(self, work: Coro[T]) -> T:
-        future = asyncio.run_coroutine_threadsafe(work, engine().loop)
-        try:
-            return await self.wait_for(future)
-        finally:
-            future.cancel()  # Ctrl-C ends the request too.
+    def errand(self, work: Coro[T], *, is_lasting: bool = False) -> Errand[T]:
+        done = threading.Lock()
+        done.acquire()
+        return Errand(work, done, is_lasting)
+
+    async def run(self, errand: Errand[T]) -> T:
+        errand.engine.start(errand)
+        done, timeout = cast("threading.Lock", errand.done), SIGNAL_POLL if _may_miss_signal() else -1
+        while not done.acquire(timeout=timeout):
+            if not errand.task:
+                errand.engine.after_errands()
+        return errand.result()
 
     async def wait_for(self, future: concurrent.futures.Future[T]) -> T:
-        # A signal that comes just before a wait does not end it, and on Windows no signal does. So wait in short
-        # slices, between which Python can run the signal's handler.
-        may_miss_signal = sys.platform == "win32" or threading.current_thread() is threading.main_thread()
-        while may_miss_signal and not future.done():
+        while _may_miss_signal() and not future.done():
             with suppress(TimeoutError):
-                future.exception(0.25)
+                future.exception(SIGNAL_POLL)
         return future.result()
 
     async def let_others_run(self) -> None:

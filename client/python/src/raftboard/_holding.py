@@ -9,7 +9,6 @@ import math
 import threading
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from typing import Protocol, TypeVar
@@ -32,12 +31,14 @@ from ._causes import (
 )
 from ._counts import Totals
 from ._engine import backoff, in_thread, linger, log, now
-from ._errors import HALTS, Error, LeaseLost, NotDone, RateLimited, Unavailable, UnknownOutcome
+from ._errors import HALTS, Error, LeaseLost, NotDone, RateLimited, Unavailable, UnknownOutcome, refusal
 from ._kept import KeptOutput
+from ._latch import Latch
 from ._records import Object, decode, encode, given, millis
 from ._request import Request, post
 from ._session import MAX_BODY_BYTES, Session
 from ._step_ledger import StepLedger, WaitGate
+from ._sync import Sync
 from ._workspace import Workspace, remove_lease_dir
 
 Cause = TypeVar("Cause", bound=BaseException | None)
@@ -48,6 +49,10 @@ REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 # These map an operation of a txn, and a cause that the board records, to the value of `Hold.ended`.
 TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
+
+# A worker sends what these routes of a lease take as a part of `sync`, in the member of the same name.
+PARTS = frozenset(("complete", "fail", "release", "steps"))
+RENEWALS_MEET_IN = 0.01  # A heartbeat waits for so many seconds, so that other heartbeats can share its request.
 
 
 def failure_reason(hold: "Hold", cause: str | BaseException) -> str:
@@ -60,9 +65,9 @@ def failure_reason(hold: "Hold", cause: str | BaseException) -> str:
 def failure_request(
     hold: "Hold", cause: str | BaseException, retry_after: float | None, park: bool, kind: str | None
 ) -> Request:
-    if retry_after is None and not (park or hold.board_retries):
+    board_chooses_pause = hold.sync or hold.board_retries
+    if retry_after is None and not (park or board_chooses_pause):
         retry_after = retry_delay(hold.grant)
-    hold.asked_to_park = park
     path = f"claims/{hold.grant['lease']}/fail"
     details = given(kind=kind, keeps_output=hold.attempt_log.keeps_output or None, failed_wait=hold.failed_wait(cause))
     return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, **details)
@@ -118,23 +123,23 @@ class JobAgent(Protocol):
 class Hold:
     """The private state behind one lease, which it renews until the lease ends. Users see a Lease, which wraps it."""
 
-    def __init__(self, session: Session, grant: Object, sent: float, renewal: Request) -> None:
+    def __init__(self, session: Session, grant: Object, sent: float, renewal: Request | None = None) -> None:
         self.session, self.grant = session, grant
         self.ttl: float = grant["ttl_ms"] / 1000
         self.renewed = sent  # When the claim or renewal was sent. The board began to count the ttl no earlier.
         self.expires = sent + self.ttl
         self.limit_at = now() + grant["time_limit_in_ms"] / 1000 if grant.get("time_limit_in_ms") else math.inf
-        self.halted: Future[None] = Future()  # Done once the board, the worker or a wait says that the job must stop.
-        self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
+        self.halted = Latch()  # Set once the board, the worker or a wait says that the job must stop.
         self.oversized: Error | None = None  # The refusal of a result as too large.
         # What is "unfit" can never be stored. Every attempt would meet the same error, so that parks the item.
         self.unfit_files: Exception | None = None  # Such an error about the job's output files.
         self.unfit_values: list[BaseException] = []  # Such errors about its result, steps, posts or waits.
         self.failed_waits: list[tuple[BaseException, str]] = []  # The error and the name of each wait that failed.
         self.rejections: list[BaseException] = []  # Refusals of work that the job has finished.
-        self.board_retries = False  # Its worker has `retry_for`, so the board chooses the pause after a failure.
-        self.pause: float | None = None  # The seconds for which its ending has delayed the item.
-        self.asked_to_park = False
+        self.board_retries = False  # The worker that has started this process lets the board choose each pause.
+        self.sync: Sync | None = None  # That of the worker in this process which has claimed it.
+        self.fails_with_batch = False  # One error has ended all items of its batch.
+        self.outlook = ""  # What the board has said will follow a failure, such as "it is parked".
         self.additions: BoardAdditions | None = None  # Only a lease that came from another process has them.
         self.budgeted_names: frozenset[str] | None = None  # The counts that have a budget, once the board was asked.
         self.steps = StepLedger()
@@ -157,7 +162,8 @@ class Hold:
         self.separate = False
         self._loss: LeaseLost | None = None
         self._expiry: LeaseLost | None = None  # The loss, if only this client's clock has shown it.
-        self._renewal = replace(renewal, key="", renews=self.ttl)
+        self.is_renewing = False
+        self._renewal = renewal  # By default it is the lease's heartbeat.
         self._renewer: asyncio.Task[None] | None = None
         holds_of(session)[grant["key"], grant["generation"]] = self
 
@@ -214,15 +220,10 @@ class Hold:
             return next(filter(None, map(self.kind_of, cause.exceptions)), None)
         return "check" if cause in self.rejections else None
 
-    @contextmanager
-    def handing_in(self) -> Iterator[None]:
-        """Remember what the block raises as a rejection of finished work, unless the cluster is at fault."""
-        try:
-            yield
-        except Exception as error:
-            if not isinstance(error, Unavailable | RateLimited):
-                self.rejections.append(error)
-            raise
+    def note_rejection(self, error: Exception) -> None:
+        """Remember an error as a rejection of finished work, unless the cluster is at fault."""
+        if not isinstance(error, Unavailable | RateLimited):
+            self.rejections.append(error)
 
     async def flush_additions(self) -> None:
         if self.additions:
@@ -262,7 +263,8 @@ class Hold:
     def close(self) -> None:
         """Close the log, and remove what other processes have noted under the lease unless they go on with it."""
         self.attempt_log.close(last=self.ended != "detached")
-        if "lease" in self.grant and self.ended != "detached" and not self.workspace.inherited:
+        may_have_notes = "lease" in self.grant and not self.steps.is_private
+        if may_have_notes and self.ended != "detached" and not self.workspace.inherited:
             remove_lease_dir(self.grant["lease"])
 
     def remove_workspace(self) -> None:
@@ -281,9 +283,10 @@ class Hold:
         """
         if self.ended:
             return None
-        if not self._loss and self.limit_at <= min(now(), self.expires):
+        moment = now()
+        if not self._loss and self.limit_at <= moment and self.limit_at <= self.expires:
             self._loss = LeaseLost.halt(self.grant["key"], "time_limit")
-        if not self._loss and now() >= self.expires:
+        if not self._loss and moment >= self.expires:
             message = f"no node renewed the lease of {self.grant['key']} for {self.ttl:g} s"
             self._loss = self._expiry = LeaseLost.make("lease_expired", message, "stop the work, and claim again")
         return self._loss
@@ -311,10 +314,6 @@ class Hold:
     def needs_renewal(self) -> bool:
         return now() - self.renewed > self.ttl / 3
 
-    @property
-    def is_renewing(self) -> bool:
-        return self._renewer is not None
-
     async def start(self) -> None:
         # A claim that has waited was sent long ago, and does not show when the lease began. A renewal settles that.
         if self.needs_renewal:
@@ -322,11 +321,17 @@ class Hold:
         self.start_renewing()
 
     def start_renewing(self) -> None:
+        self.is_renewing = True
+        self.session.young_leases.add(self, min(self.renewed + self.ttl / 6, self.limit_at))
+
+    def renew_regularly(self) -> None:
         self._renewer = asyncio.create_task(self._renewal_loop())
 
     async def renew(self, extend: float | None = None) -> Object:
         sent = now()
-        request = replace(self._renewal, body=encode({"extend_ms": millis(extend)})) if extend else self._renewal
+        request = replace(self._renewal or post(f"claims/{self.grant['lease']}/heartbeat"), key="", renews=self.ttl)
+        if extend:
+            request = replace(request, body=encode({"extend_ms": millis(extend)}))
         try:
             answer = await self.send_renewal(request)
         except LeaseLost as error:
@@ -357,8 +362,8 @@ class Hold:
             self.ended_elsewhere = how
         self._loss = error
         self.over.set()
-        if error.cause in HALTS and not self.halted.done():
-            self.halted.set_result(None)
+        if error.cause in HALTS:
+            self.halted.set()
 
     async def give_up(self) -> None:
         """Tell work that goes on in another thread that its lease is about to be given back."""
@@ -368,8 +373,7 @@ class Hold:
 
     async def stop_job(self) -> None:
         await self.give_up()
-        if not self.halted.done():
-            self.halted.set_result(None)
+        self.halted.set()
 
     async def _renewal_loop(self) -> None:
         while not self.loss():
@@ -387,12 +391,34 @@ class Hold:
                 log.exception("renewing the lease of %s failed unexpectedly, and is tried again", self.grant["key"])
         self.over.set()
 
+    async def send(self, request: Request) -> Object:
+        """Send a request under the lease. For a worker's lease it is a part of `sync`, if that route can take it."""
+        verb = request.path.rpartition("/")[2]
+        is_part = request.method == "POST" and verb in PARTS and request.key is None
+        if not (self.sync and is_part):
+            return await self.session.send(request)
+        head = f'{{"lease":"{self.grant["lease"]}",'  # A handle needs no escapes.
+        if request.items:
+            head += f'"claim":{request.items},"slot":{self.slot},'
+        if verb == "fail" and self.is_item:
+            head += f'"attempt":{self.grant["attempt"]},"of_batch":{str(self.fails_with_batch).lower()},'
+        try:
+            return await self.sync.send([f'{head}"{verb}":'.encode(), request.body, b"}"], request, self._may_live)
+        except Error as error:
+            if not (error.code == "too_large" and request.smaller):
+                raise
+            return await self.send(replace(request, body=request.smaller(), smaller=None))
+
+    def _may_live(self) -> bool:
+        return not self.final_loss()
+
     async def finish(self, request: Request, how: str) -> Object:
         """Send the request that ends the lease, even if the lease seems lost, because only the board knows."""
         await self.flush_additions()
         self.ending = True
         try:
-            answer = await send_with_reports(self.session, request, [(self.attempt_log, request.body)], b"".join)
+            bodies = [(self.attempt_log, request.body)]
+            answer = await send_with_reports(self.session, self.send, request, bodies, b"".join)
         except LeaseLost as error:
             await self.refused(error)
             raise
@@ -411,14 +437,48 @@ class Hold:
         return answer
 
     async def accepted(self, answer: Object, how: str) -> None:
-        self.pause = answer.get("retry_after_ms", 0) / 1000
+        self.outlook = answer.get("outlook", "")
         await self.stop(how)
 
     async def stop(self, how: str = "") -> None:
         self.ended = self.ended or how
         self.over.set()
+        self.session.young_leases.discard(self)
         if self._renewer:
             self._renewer.cancel()
+
+
+class SharedRenewals:
+    """Sends the heartbeats of leases that were granted together, and so fall due together, in one request."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._due: set[str] = set()  # The handles of the leases that the next request renews.
+        # The task that will send that request. Its result has the board's answer for each handle.
+        self._round: asyncio.Task[dict[str, Object]] | None = None
+
+    async def send(self, heartbeat: Request) -> Object:
+        if "extend_ms" in decode(heartbeat.body):
+            return await self._session.send(heartbeat)
+        handle = heartbeat.path.split("/")[1]
+        self._due.add(handle)
+        if not self._round:
+            self._round = asyncio.create_task(self._renew(heartbeat))
+            # Reading the exception keeps asyncio from logging one that came after every lease had ended.
+            self._round.add_done_callback(lambda task: task.cancelled() or task.exception())
+        row = (await asyncio.shield(self._round))[handle]
+        if "code" in row:
+            raise refusal(row)
+        return row
+
+    async def _renew(self, like: Request) -> dict[str, Object]:
+        await asyncio.sleep(RENEWALS_MEET_IN)
+        due = self._due
+        # From here on, a heartbeat begins the next round.
+        self._due = set()
+        self._round = None
+        answer = await self._session.send(replace(like, path="claims/heartbeat", body=encode({"leases": list(due)})))
+        return {row["lease"]: row for row in answer["results"]}
 
 
 _holds: WeakKeyDictionary[Session, WeakValueDictionary[tuple[str, int], Hold]] = WeakKeyDictionary()
@@ -426,7 +486,8 @@ _holds: WeakKeyDictionary[Session, WeakValueDictionary[tuple[str, int], Hold]] =
 
 def holds_of(session: Session) -> WeakValueDictionary[tuple[str, int], Hold]:
     """The leases of a session, by key and generation."""
-    return _holds[session] if session in _holds else _holds.setdefault(session, WeakValueDictionary())
+    holds = _holds.get(session)
+    return _holds.setdefault(session, WeakValueDictionary()) if holds is None else holds
 
 
 def listed_holds(session: Session) -> list[Hold]:
@@ -532,7 +593,11 @@ def without_rejected_reason(request: Request, refusal: Error) -> Request | None:
 
 
 async def send_with_reports(
-    session: Session, request: Request, bodies: Sequence[tuple[AttemptLog, bytes]], join: Callable[[list[bytes]], bytes]
+    session: Session,
+    send: Callable[[Request], Awaitable[Object]],
+    request: Request,
+    bodies: Sequence[tuple[AttemptLog, bytes]],
+    join: Callable[[list[bytes]], bytes],
 ) -> Object:
     """Send a request that ends leases, with each attempt's last report in its part of the body, which saves a commit.
 
@@ -542,24 +607,24 @@ async def send_with_reports(
     """
     reports = session.reporter.last_reports(attempt_log for attempt_log, _ in bodies)
     if not reports:
-        return await session.send(request)
+        return await send(request)
 
     def with_reports() -> bytes:
         # Each report becomes the first member of its object, by replacing the object's opening brace.
         starts = {report.attempt_log: b'{"report":%b,' % encode(report.json) for report in reports}
         return join([starts.get(attempt_log, b"{") + one[1:] for attempt_log, one in bodies])
 
-    # The session calls this if a node or a proxy finds the body too large.
+    # This is called if a node or a proxy finds the body too large.
     def without_reports() -> bytes:
         reports.clear()
         return request.body
 
     if len(body := with_reports()) > MAX_BODY_BYTES:
-        return await session.send(request)
+        return await send(request)
     # An earlier report that is still on its way could overwrite the counts with older ones. So the new report of such
     # an attempt does not count as delivered, and the reporter sends it once more.
     in_doubt = {report.attempt_log.handle for report in reports if session.reporter.is_unanswered(report.attempt_log)}
-    answer = await session.send(replace(request, body=body, smaller=without_reports))
+    answer = await send(replace(request, body=body, smaller=without_reports))
     in_doubt |= {row.get("lease") for row in answer.get("results", ()) if row.get("outcome") != "ok"}
     if answer["outcome"] == "ok" and not answer.get("replayed"):
         session.reporter.delivered(report for report in reports if report.attempt_log.handle not in in_doubt)
@@ -573,7 +638,7 @@ async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], reque
     while True:
         try:
             await hold.flush_additions()
-            return await hold.session.send(request)
+            return await hold.send(request)
         except LeaseLost as error:
             if not hold.ending:
                 await hold.refused(error)
@@ -602,14 +667,14 @@ async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], reque
 
 async def send_with_counts(hold: Hold, request: Request) -> Object:
     """Send a request together with the attempt's unsent counts, so that no crash keeps a result and loses its cost."""
-    send = partial(send_patiently, hold, hold.final_loss)
-    if not (totals := hold.attempt_log.unsent_totals()):
-        return await send(request)
-    try:
+    if totals := hold.attempt_log.unsent_totals():
         # Merge the two JSON objects: drop the closing brace of the counts, and the opening one of the body.
-        return await send(replace(request, body=b"%b,%b" % (encode(totals.json())[:-1], request.body[1:])))
+        request = replace(request, body=b"%b,%b" % (encode(totals.json())[:-1], request.body[1:]))
+    try:
+        return await send_patiently(hold, hold.final_loss, request)
     finally:
-        hold.attempt_log.resend_if_newer_than(totals)
+        if totals:
+            hold.attempt_log.resend_if_newer_than(totals)
 
 
 # Counts of a lease from another process

@@ -605,12 +605,12 @@ class Window:
 
     It admits requests by their weight, which is their size plus the expected size of the answer. It expects an answer
     to be as large as the recent ones of the same `Request.kind`. The kind "" has only small answers. Small requests
-    weigh nothing, and never wait.
+    weigh nothing, and never wait. A request with a `count` stands for so many of its kind.
     """
 
     def __init__(self) -> None:
         self._expected: dict[str, int] = {"": 0}
-        self._line: deque[tuple[str, int, asyncio.Future[int]]] = deque()
+        self._line: deque[tuple[str, int, int, asyncio.Future[int]]] = deque()
         self._used = 0
         # The bytes that the link has lately carried, which decay over TRANSIT_TIME, and when that was computed.
         self._carried = self._carried_at = 0.0
@@ -619,14 +619,21 @@ class Window:
     def has_waiting_requests(self) -> bool:
         return bool(self._line)
 
-    async def enter(self, kind: str, size: int) -> int:
+    @property
+    def is_full(self) -> bool:
+        return bool(self._line) or not self._has_room()
+
+    def expected(self, kind: str) -> int:
+        return self._expected.get(kind, FIRST_GUESS)
+
+    async def enter(self, kind: str, size: int, count: int = 1) -> int:
         """Wait for room, in the order of arrival. Pass the result to `leave`."""
-        weight = self._weigh(kind, size)
-        if not weight or (not self._line and self._has_room()):
+        weight = self._weigh(kind, size, count)
+        if not (weight and self.is_full):
             self._used += weight
             return weight
         admitted: asyncio.Future[int] = asyncio.Future()
-        self._line.append((kind, size, admitted))
+        self._line.append((kind, size, count, admitted))
         try:
             return await admitted
         except asyncio.CancelledError:
@@ -634,10 +641,10 @@ class Window:
                 self.leave(admitted.result())
             raise
 
-    def note(self, kind: str, sent: int, received: int, took: float) -> None:
+    def note(self, kind: str, sent: int, received: int, took: float, count: int = 1) -> None:
         """Learn from a finished request how large its kind's answers are, and how much the link carries."""
         if kind:
-            self._expected[kind] = max(received, self._expected.get(kind, 0) * 3 // 4)
+            self._expected[kind] = max(received // count, self._expected.get(kind, 0) * 3 // 4)
         # A slow transfer sent its first bytes long ago, so only the share `recent` of its bytes counts. If all counted,
         # transfers that end together would make room for as many new ones, however slow the link is.
         age = took / TRANSIT_TIME
@@ -648,13 +655,13 @@ class Window:
     def leave(self, weight: int) -> None:
         self._used -= weight
         while self._line and self._has_room():
-            kind, size, admitted = self._line.popleft()
+            kind, size, count, admitted = self._line.popleft()
             if not admitted.cancelled():
-                admitted.set_result(self._weigh(kind, size))
+                admitted.set_result(self._weigh(kind, size, count))
                 self._used += admitted.result()
 
-    def _weigh(self, kind: str, size: int) -> int:
-        weight = size + self._expected.get(kind, FIRST_GUESS)
+    def _weigh(self, kind: str, size: int, count: int) -> int:
+        weight = size + count * self.expected(kind)
         return weight if weight >= LARGE_BYTES else 0
 
     def _has_room(self) -> bool:

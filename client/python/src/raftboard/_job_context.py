@@ -11,7 +11,7 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field
 
 from ._holding import Hold
-from ._origin import Origin, origins_on, own_origins, replacing_origins, running_origins, working_on
+from ._origin import Origin, WorkingOn, origins_on, own_origins, replacing_origins, running_origins
 from ._step_ledger import StepCall, enclosing_calls
 
 
@@ -44,7 +44,7 @@ def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
     deeper only because it shared a batch with a deeper item.
     """
     hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
-    return working_on(_origin_of(hold, holds)) if hold else nullcontext()
+    return WorkingOn(_origin_of(hold, holds)) if hold else nullcontext()
 
 
 def holds_behind() -> Iterator[Hold]:
@@ -69,6 +69,10 @@ class PlaceInJob:
 def place_of_caller() -> PlaceInJob:
     """Return where the caller runs, in any of its jobs."""
     return PlaceInJob(tuple(call.name.text for call in _open_calls()), *_graph_task(list(holds_behind())))
+
+
+def is_inside_step() -> bool:
+    return bool(enclosing_calls.get()) and any(_open_calls())
 
 
 def place_in(hold: Hold) -> PlaceInJob:

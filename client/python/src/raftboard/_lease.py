@@ -3,14 +3,14 @@
 import asyncio
 import logging
 import sys
+import threading
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import wait
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never, cast, overload
 
-from ._attachments import excusing_full_disk, fetch_inputs, keeping_refused, store_outputs
+from ._attachments import excuse_full_disk, fetch_inputs, keep_refused, store_outputs
 from ._causes import seconds_of
 from ._claiming import AsyncBlock, AsyncGrant, Grant
 from ._client import Client
@@ -18,7 +18,7 @@ from ._config import File
 from ._counts import Totals, checked_counts
 from ._disk import Attach, Hidden
 from ._engine import BlockingRunner, T, drive, log
-from ._errors import Gone, RateLimited, Unavailable, refused
+from ._errors import Error, Gone, RateLimited, Unavailable, refused
 from ._guesses import explaining_arguments
 from ._holding import Hold, failure_request, release_later
 from ._job_context import Job, may_serve_step, place_in, place_of_caller
@@ -288,10 +288,13 @@ class AsyncLease(ItemGrant, AsyncGrant):
         """Download the item's files to `input_dir`, or to a `directory` that stays afterwards. Return the directory."""
         space = self._held.workspace
         target = (space.inputs or space.directory("in")) if directory is None else Path(directory)
-        with excusing_full_disk([self._held]):
+        try:
             target.mkdir(parents=True, exist_ok=True)
             if target != space.inputs and self._may_have_files:
                 await fetch_inputs(self._held, self._run, target, progress)
+        except OSError as error:
+            excuse_full_disk([self._held], error)
+            raise
         space.inputs = target
         return target
 
@@ -318,13 +321,19 @@ class AsyncLease(ItemGrant, AsyncGrant):
         if fatal := self._held.steps.fatal:
             raise fatal
         completion = {"result": result} | given(results_key=results_key, cites=cites)
-        with self._held.handing_in():
+        try:
             files = await store_outputs(self._held, self._run, completion, attach, hidden, progress)
             body = self._held.encode_result(completion | files)
             request = Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None)
-            # The files of `attach` are not kept, so without them no later attempt may use the completion.
-            async with keeping_refused(self._held, self._run, {} if attach else completion, hidden):
+            try:
                 return await self._finish(request, "done")
+            except Error as error:
+                # The files of `attach` are not kept, so without them no later attempt may use the completion.
+                await keep_refused(self._held, self._run, error, {} if attach else completion, hidden)
+                raise
+        except Exception as error:
+            self._held.note_rejection(error)
+            raise
 
     @needing_await
     @explaining_arguments
@@ -491,11 +500,12 @@ def _budgeted_names(hold: Hold, totals: Mapping[str, float]) -> frozenset[str]:
             hold.budgeted_names = drive(BlockingRunner()(ask()))
         except (TimeoutError, Unavailable, RateLimited):
             replaces = not totals.keys().isdisjoint(hold.attempt_log.totals().values)
-            if not replaces or hold.ended or hold.loss() or hold.halted.done():
+            if not replaces or hold.ended or hold.loss() or hold.halted.is_set:
                 return frozenset()
             if hold.steps.is_first_time(_budgeted_names):
                 hold.warn("progress waits for the board, to learn which counts have a budget")
-            wait([hold.halted], BUDGET_PAUSE)
+            hold.halted.when_set((halted := threading.Event()).set)
+            halted.wait(BUDGET_PAUSE)
     return hold.budgeted_names
 
 

@@ -392,7 +392,8 @@ _told: set[tuple[str, ...]] = set()  # The paths of the waits that were logged l
 
 
 def is_inside_lock() -> bool:
-    return any(not block.ended for block in _enclosing.get())
+    blocks = _enclosing.get()
+    return bool(blocks) and any(not block.ended for block in blocks)
 
 
 class _Block:

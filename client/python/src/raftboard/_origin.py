@@ -32,23 +32,26 @@ _origins: Variable[tuple[Origin, ...]] = Variable("raftboard_origins", default=(
 _running: set[Origin] = set()  # The origins that any thread works on right now.
 
 
-@contextmanager
-def working_on(origin: Origin) -> Iterator[None]:
-    token = _origins.set((origin, *_origins.get()))
-    _running.add(origin)
-    try:
-        yield
-    finally:
+class WorkingOn:
+    def __init__(self, origin: Origin) -> None:
+        self._origin = origin
+
+    def __enter__(self) -> None:
+        self._token = _origins.set((self._origin, *_origins.get()))
+        _running.add(self._origin)
+
+    def __exit__(self, *_exception: object) -> None:
+        origin = self._origin
         _running.discard(origin)
         # Blocks may end in any order, so the variable ends up with all other origins, and not with its earlier value.
         # The reset only serves to find out whether this context is the one that entered the block.
-        others = tuple(other for other in _origins.get() if other is not origin)
+        others = [other for other in _origins.get() if other is not origin]
         try:
-            _origins.reset(token)
+            _origins.reset(self._token)
         except ValueError:  # Another thread or task entered the block, and its variable is out of reach.
             # An empty key makes `origins_on` skip this origin in that other context.
             origin.key = ""
-        _origins.set(others)
+        _origins.set(tuple(others))
 
 
 @contextmanager

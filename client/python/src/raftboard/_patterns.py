@@ -72,10 +72,14 @@ def may_overlap(first: str, second: str) -> bool:
 # Names of queues
 
 
-def may_name_queue(session: Session, name: str) -> bool:
+def refuse_list(session: Session, name: object) -> None:
     if isinstance(name, list | tuple | set):
         advice = for_caller("`[board.result(key) for key in keys]`", session.config.is_async)
         raise TypeError(f"give one queue or pattern, not a list: for the results of some keys, write {advice}")
+
+
+def may_name_queue(session: Session, name: str) -> bool:
+    refuse_list(session, name)
     is_plain = bool(name) and "*" not in name
     is_name = "/" not in name or name.endswith("/")
     return is_plain and is_name
@@ -108,9 +112,8 @@ async def pattern_in_key(session: Session, key: str) -> str | None:
 NESTED_CHECK_TIMEOUT = 2.0  # The caller's own requests report a cluster that does not answer.
 
 
-async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, waits: bool = False) -> None:
+async def warn_of_nested(session: Session, pattern: str, *, found_any: bool) -> None:
     # `found_any` says that the pattern has matched an item.
-    # `waits` says that the caller is a worker, which will wait for items.
     is_whole_level = pattern.endswith("/*")
     may_mean_folder = not found_any and not pattern.endswith("**")
     if not (is_whole_level or may_mean_folder):
@@ -121,8 +124,6 @@ async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, wai
         if nested := sum(Counts.parse(queue["counts"]).values()):
             fix = f"{pattern}* matches them too" if is_whole_level else f"{pattern}/** matches them"
             log.warning("%s is one level and leaves out nested items (%d); %s", pattern, nested, fix)
-        elif waits and "*" not in pattern:
-            log.warning("the worker waits for the one item %s; for a queue of that name, write %s/**", pattern, pattern)
 
 
 async def warn_of_nested_keys(session: Session, pattern: str) -> None:

@@ -14,12 +14,11 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
-from ._engine import PARTING_TIME, log, now
+from ._engine import PARTING_TIME, now
 from ._errors import Error
 from ._records import Object, given
 from ._request import Request, get, post
 from ._session import Session
-from ._worker_log import PausedSlots, warn_of_held_back
 
 RENEW_EVERY = 10.0  # A third of the time for which a loop may be silent.
 DRAIN_POLL = 0.5
@@ -36,8 +35,6 @@ class Presence:
             "worker_id": secrets.token_hex(12),
             "pattern": pattern,
         }
-        self._told_of: set[str] = set()  # The reasons for waiting that were logged since the last success.
-        self._paused_slots = PausedSlots()
         self.spares: dict[int, tuple[str, str]] = {}  # By slot, the id and the nonce of an empty loop for reuse.
         # Loops that no slot uses again. They may still hold a lease, such as a detached one.
         self.retired: deque[str] = deque(maxlen=MAX_RETIRED)
@@ -78,23 +75,6 @@ class Presence:
         with suppress(Error):  # The loop then ends by itself.
             self._worker_loop = self._worker_loop or await self.open_loop(self._process["worker_id"])
             await self._session.send(Request("DELETE", f"loops/{loop}"))
-
-    async def log_reason_for_waiting(self, answer: Object, slot: int) -> None:
-        why = answer.get("field", "")
-        if why == "slot_paused":
-            self._paused_slots.note_pause(slot, answer["message"])
-        if why not in ("backing_off", "riding_out") or why in self._told_of:
-            return
-        self._told_of.add(why)
-        log.warning("%s: check this machine and the services that its jobs call", answer["message"])
-        if why == "riding_out":
-            with suppress(Error):  # The claims report an outage.
-                warn_of_held_back(await self._session.send(get("workers", pattern=self._process["pattern"])))
-
-    def note_success(self, slot: int | None) -> None:
-        self._told_of.clear()
-        if slot is not None:
-            self._paused_slots.note_success(slot)
 
     async def close(self) -> None:
         """Close the empty loops. While a loop lives, the board may hold retried items back for this worker."""

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequen
 from pathlib import Path
 from typing import Any
 
+from ._attempt_log import Capturing
 from ._backlog import Item, Posted, asking, check_backlog, item_json, prepare
 from ._causes import StopWork, Suspended, SuspendedProgram
 from ._claiming import AdoptedClaim, BorrowedClaim, Claim, attempt_limit, claim_block
@@ -139,7 +140,7 @@ class QueueCalls(Client):
                     upload = transfer.upload_unless_posted(row["key"], found) if skip_posted else transfer.upload(found)
                     row["attachments"] = references(await upload)
             try:
-                request = Request("POST", "items", encode(body | of_children), {"lease": lease})
+                request = Request("POST", "items", backlog.encode(body | of_children), {"lease": lease})
                 return await self._post_batch(request, wait)
             except NotFound as error:
                 if not (skip_posted and error.json.get("field") == "ticket"):
@@ -153,7 +154,7 @@ class QueueCalls(Client):
                 answer = await post_with_files(body, skip_posted=True)
             except Error as error:
                 if sent := body["backlog"]["offset"]:
-                    taken = f"The board has taken {sent} of the {len(backlog.value_bytes)} items."
+                    taken = f"The board has taken {sent} of the {len(backlog.values)} items."
                     error.add_note(f"{taken} Post the same list again to add the rest.")
                     # NotDone would say that nothing has changed, but the earlier batches are posted.
                     if isinstance(error, NotDone):
@@ -365,8 +366,8 @@ class QueueCalls(Client):
             result = function(lease)
             if not inspect.isawaitable(result):
                 raise StopWork("AsyncBoard.work needs an async function: use connect() for a plain one")
-            with lease._held.attempt_log.capturing(capture_output):
-                return await run_until_halted(result, lease._held)
+            with Capturing(lease._hold.attempt_log if capture_output else None):
+                return await run_until_halted(result, lease._hold)
 
         worker = Worker(self, pattern, options, checked)
         return await worker.run()

@@ -7,10 +7,13 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ._records import Object, decode, encode, given
+from ._values import copy_json
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Request:
+    """Treat it as frozen. A frozen dataclass would take four times as long to make."""
+
     method: str
     path: str  # Relative to the board, unless it starts with a slash.
     body: bytes = b""
@@ -23,6 +26,8 @@ class Request:
     on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
     smaller: Callable[[], bytes] | None = None  # Gives another body to try if this one is too large.
     piece: range | None = None  # The range of a file that it uploads or downloads. A download returns it as `data`.
+    items: int = 0  # How many items it claims as a part of a worker's `sync`.
+    claims: int = 0  # For `sync` itself, how many of its parts claim.
 
     @property
     def on_board(self) -> bool:
@@ -37,9 +42,7 @@ class Request:
         route = self.path.partition("/")[0]
         if self.method == "GET":
             return "" if route == "loops" else f"GET {route}"
-        # A completion can also claim the next item. Its body then has the member "next" near the end, after the result.
-        chains = self.path.endswith("/complete") and b'"next":' in self.body[-1024:]
-        return "claim" if route == "claims" and (chains or self.path in ("claims", "claims/batch")) else ""
+        return "claim" if self.claims or self.path in ("claims", "claims/batch") else ""
 
 
 def get(path: str, /, **query: Any) -> Request:
@@ -80,16 +83,17 @@ def announced_leases(start: bytes) -> Object | None:
     return decode(found[1]) if found else None
 
 
-def restore_values(answer: Object, body: bytes) -> None:
+def restore_values(answer: Object) -> None:
     """Put back each `value` that the node has left out because it equals the `input`.
 
-    The body is decoded a second time for that, so that a job which changes its input does not change the value too.
+    It is a copy, so that a job which changes its input does not change the value too.
     """
     if answer.pop("renew", None):
-        for grant, copy in zip(_grants(answer), _grants(decode(body)), strict=True):
+        for grant in _grants(answer):
             if grant.pop("value_is_input", False):
-                grant["value"] = copy["input"]
+                grant["value"], _ = copy_json(grant["input"])
 
 
 def _grants(answer: Object) -> list[Object]:
-    return [answer, answer.get("claim", {}), *answer.get("claims", ()), *answer.get("results", ())]
+    of_parts = (grant for outcome in answer.get("parts", ()) for grant in outcome.get("claims", ()))
+    return [answer, *answer.get("claims", ()), *answer.get("results", ()), *of_parts]

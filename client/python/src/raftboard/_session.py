@@ -6,6 +6,7 @@ A request whose `key` is None gets its idempotency key from a lane. A request wh
 """
 
 import asyncio
+import math
 import os
 import secrets
 import ssl
@@ -87,6 +88,7 @@ class Session:
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
         self.ended_leases = EndedLeases(self._ask_for_ended_leases)
+        self.young_leases = YoungLeases()
         self.reporter = Reporter(self.engine.loop, self._send_reports)
         self.window = Window()
         # How many bytes of a file one request moves. It goes by method, since a link may be slow in one direction only.
@@ -120,7 +122,7 @@ class Session:
         began, seen = now(), self._rev
         # The window limits the bytes in flight. Long polls and renewals do not wait for it.
         bypasses_window = (request.wait and not request.piece) or request.renews
-        weight = 0 if bypasses_window else await self.window.enter(request.kind, len(request.body))
+        weight = 0 if bypasses_window else await self.window.enter(request.kind, len(request.body), request.claims or 1)
         semaphore = self._renewals if request.renews else self._calls
         try:
             # A request that may wait at the node takes no semaphore.
@@ -143,22 +145,26 @@ class Session:
         # The answer has an older revision than one that was seen before the call, so the board may have lost writes.
         if 0 < call.rev < seen and call.shows_present:
             await self._check_rev(seen)
-        if answer.get("code") == "unauthenticated":
-            answer["hint"] = self.config.credential_hint(answer.get("hint", ""))
         if "code" in answer:
             await self._refuse_old_node(request, answer)
-            if not request.path.startswith("/"):  # A path from the root may be about another board.
-                name_commands_for_room(answer, self.config.board)
-            answer["hint"] = for_caller(python_hint(answer, request), self.config.is_async)
-            raise refusal(answer)
+            raise self.refusal(answer, request)
         return answer
+
+    def refusal(self, problem: Object, request: Request) -> Error:
+        """Make the error for a refusal, with a hint for a user of Python."""
+        if problem["code"] == "unauthenticated":
+            problem["hint"] = self.config.credential_hint(problem.get("hint", ""))
+        if not request.path.startswith("/"):  # A path from the root may be about another board.
+            name_commands_for_room(problem, self.config.board)
+        problem["hint"] = for_caller(python_hint(problem, request), self.config.is_async)
+        return refusal(problem)
 
     async def _refuse_old_node(self, request: Request, problem: Object) -> None:
         """Raise if a node has refused a route or a field because it is older than this client supports.
 
         The mistake may also be the caller's. So this asks for a route that every supported node has.
         """
-        if not _is_unknown_to_node(problem):
+        if not is_unknown_to_node(problem):
             return
         if request.path == _ROUTE_OF_SUPPORTED_NODES:
             message = f"the node is older than {OLDEST_NODE}, which this client needs"
@@ -302,7 +308,8 @@ class Call:
         item = item_behind(session.config.board, session.incarnation) if writes else ""
         writes_key = writes and request.path.startswith(("keys/", "append/", "txn"))
         is_about_items = request.path in ("items", "items/retry", "queue") or request.path.startswith("results/")
-        names_job = writes_key or is_about_items
+        asks_for_advice = request.path == "sync" and not key
+        names_job = writes_key or is_about_items or asks_for_advice
         job = job_behind(session.config.board, session.incarnation) if names_job else ""
         self.headers = {
             "Content-Type": "application/json" if request.piece is None else "application/octet-stream",
@@ -456,9 +463,9 @@ class Call:
             self.deadline += waited
             self._excuse(attempt)
         self.session.members.note(node, response.headers.get("raftboard-members"))
-        self.session.window.note(self.kind, len(request.body), len(response.body), now() - sent)
+        self.session.window.note(self.kind, len(request.body), len(response.body), now() - sent, request.claims or 1)
         if self.kind == "claim":
-            restore_values(answer, response.body)
+            restore_values(answer)
         if answer.get("proposed") != "unknown" and answer.get("code") != "internal":
             self.unanswered -= 1
         self.crowded |= self.on_board and "raftboard-forget-lane" in response.headers
@@ -535,9 +542,10 @@ def _best_store_refusal(answers: dict[Node, Object]) -> Object:
     return min(answers.values(), key=lambda answer: answer.get("field") == "no_store")
 
 
-def _is_unknown_to_node(problem: Object) -> bool:
+def is_unknown_to_node(problem: Object) -> bool:
     is_unrouted = problem.get("field") in ("path", "method")
-    return problem["code"] == "bad_request" and (is_unrouted or problem.get("message", "").endswith('" is unknown'))
+    is_unknown = is_unrouted or problem.get("message", "").endswith('" is unknown')
+    return problem.get("code") == "bad_request" and is_unknown
 
 
 def _hides_earlier_tries(answer: Object) -> bool:
@@ -566,6 +574,40 @@ def _decode(response: Response) -> Object:
     # A proxy that answers 5xx may have passed the request on, and some answer 408 after they have.
     failure = NotANode if 300 <= response.status < 500 and response.status != 408 else ConnectionError
     raise failure(f"unexpected answer {response.status} {response.body[:100]!r}")
+
+
+# Leases that need no renewal yet
+
+
+class Renewable(Protocol):
+    def renew_regularly(self) -> None: ...
+
+
+class YoungLeases:
+    """Starts the renewals of leases late, with one timer for all, so that a short job costs no task and no timer.
+
+    It runs on the engine, which is the client's background thread.
+    """
+
+    def __init__(self) -> None:
+        self._holds: set[Renewable] = set()
+        self._timer: asyncio.TimerHandle | None = None
+        self._due = math.inf
+
+    def add(self, hold: Renewable, due: float) -> None:
+        self._holds.add(hold)
+        if due < self._due:
+            if self._timer:
+                self._timer.cancel()
+            self._due, self._timer = due, asyncio.get_running_loop().call_later(due - now(), self._start_all)
+
+    def discard(self, hold: Renewable) -> None:
+        self._holds.discard(hold)
+
+    def _start_all(self) -> None:
+        holds, self._holds, self._due = self._holds, set(), math.inf
+        for hold in holds:
+            hold.renew_regularly()
 
 
 # Leases that have ended

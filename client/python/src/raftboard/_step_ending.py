@@ -8,8 +8,8 @@ A step is a part of a job whose result the board stores. A Hold is the client's 
 
 import asyncio
 import inspect
-from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import wraps
 from typing import Any, ParamSpec, cast
 
@@ -25,38 +25,43 @@ P = ParamSpec("P")
 FINISHING_TIME = 60.0
 
 
-@asynccontextmanager
-async def ending_steps(holds: Callable[[], Sequence[Hold]], run: Runner) -> AsyncIterator[None]:
-    """Wrap a job or a block, and raise the fatal error of a step even if that code has caught it."""
-    try:
-        async with finishing_steps(holds, run):
-            yield
-            await refuse_unawaited_at_end(holds(), run)
-            _raise_fatal(holds())
-    except (Exception, SystemExit) as error:
-        if not (isinstance(error, StopWork) or is_interruption(error)):
-            _raise_fatal(holds())
-        raise
-    except BaseExceptionGroup as group:
+class FinishingSteps:
+    """Waits for the running steps if the block fails. Then it cancels those for which no caller waits."""
+
+    def __init__(self, holds: Callable[[], Sequence[Hold]], run: Runner) -> None:
+        self._holds, self._run = holds, run
+
+    async def __aenter__(self) -> None:
+        pass
+
+    async def __aexit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        try:
+            if error is not None and (not is_interruption(error) or is_stray_cancellation(error)):
+                await let_steps_finish(self._holds(), self._run)
+        finally:
+            for hold in self._holds():
+                _cancel_orphans(hold)
+
+
+class EndingSteps(FinishingSteps):
+    """Wraps a job or a block, and raises the fatal error of a step even if that code has caught it."""
+
+    async def __aexit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        if error is None:
+            try:
+                await refuse_unawaited_at_end(self._holds(), self._run)
+                _raise_fatal(self._holds())
+            except BaseException as late:
+                await self.__aexit__(None, late, None)
+                raise
+        await super().__aexit__(None, error, None)
+        if isinstance(error, (Exception, SystemExit)):
+            if not (isinstance(error, StopWork) or is_interruption(error)):
+                _raise_fatal(self._holds())
         # A TaskGroup wraps Suspended in a group, which `except Suspended` would miss. So raise a plain one instead.
-        if is_suspension(group):
-            for hold in holds():
+        elif isinstance(error, BaseExceptionGroup) and is_suspension(error):
+            for hold in self._holds():
                 hold.gate.raise_if_suspended()
-        raise
-
-
-@asynccontextmanager
-async def finishing_steps(holds: Callable[[], Sequence[Hold]], run: Runner) -> AsyncIterator[None]:
-    """Wait for the running steps if the block fails. Then cancel those for which no caller waits."""
-    try:
-        yield
-    except BaseException as error:
-        if not is_interruption(error) or is_stray_cancellation(error):
-            await let_steps_finish(holds(), run)
-        raise
-    finally:
-        for hold in holds():
-            _cancel_orphans(hold)
 
 
 async def outcomes_after_steps(holds: Sequence[Hold], outcomes: Sequence[Any], run: Runner) -> list[Any]:
@@ -88,7 +93,8 @@ async def let_steps_finish(holds: Sequence[Hold], run: Runner) -> None:
 
 async def _wait_for(hold: Hold, calls: list[StepCall]) -> None:
     async def ended() -> bool:
-        await asyncio.wait([asyncio.wrap_future(call.ended) for call in calls])
+        for call in calls:
+            await call.ended.wait()
         return True
 
     if hold.ended or hold.loss():
@@ -102,7 +108,7 @@ async def _wait_for(hold: Hold, calls: list[StepCall]) -> None:
         async with asyncio.timeout(patience):
             await first(ended(), hold.over.wait())
     except TimeoutError:
-        late = sorted(call.name.text for call in calls if not call.ended.done())
+        late = sorted(call.name.text for call in calls if not call.ended.is_set)
         hold.warn(f"these steps did not finish in time, so the next attempt runs them again: {', '.join(late)}")
 
 
@@ -130,12 +136,12 @@ def needing_await(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
     def call(*args: P.args, **options: P.kwargs) -> Coro[T]:
         not_begun = cast(Any, args[0])._held.steps.not_begun
 
-        @wraps(method)  # Python's warning of a missing await quotes the name.
         async def run() -> T:
             not_begun.pop(running, None)
             return await method(*args, **options)
 
         running = run()
+        running.__qualname__ = method.__qualname__  # Python's warning of a missing await quotes the name.
         is_named_step = method.__name__ == "step" and len(args) > 1
         not_begun[running] = f"the step {args[1]!r:.80}" if is_named_step else f"lease.{method.__name__}"
         return running

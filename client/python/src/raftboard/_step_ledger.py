@@ -4,8 +4,8 @@ import asyncio
 import os
 import re
 import threading
-from collections import Counter
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
@@ -13,6 +13,8 @@ from typing import Any
 
 from ._causes import Suspended
 from ._engine import Coro, Runner, now
+from ._latch import Latch
+from ._records import Object
 from ._variables import Variable
 
 # Before a step runs, a read normally checks that the lease still holds. For so many seconds after the claim, or after a
@@ -33,7 +35,7 @@ if hasattr(os, "register_at_fork"):
     os.register_at_fork(before=_count_fork)
 
 
-@dataclass
+@dataclass(slots=True)
 class StepName:
     """What the attempt has done with one name of a step."""
 
@@ -47,7 +49,7 @@ class StepName:
     writing: asyncio.Lock = field(default_factory=asyncio.Lock)  # Forgetting must not overtake storing.
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, slots=True)
 class StepCall:
     """One call of `lease.step`."""
 
@@ -56,7 +58,7 @@ class StepCall:
     inside: tuple[str, ...] = ()  # The steps around it, the outermost first.
     is_jobs_own: bool = False  # The job's own thread or one of its tasks runs it, and no pool.
     orphan: asyncio.Task[Any] | None = None  # The task in which the call goes on after its caller was cancelled.
-    ended: Future[None] = field(default_factory=Future)
+    ended: Latch = field(default_factory=Latch)
 
 
 enclosing_calls: Variable[tuple[StepCall, ...]] = Variable("raftboard_steps", default=())
@@ -71,11 +73,12 @@ class StepLedger:
         self.not_begun: dict[Coro[Any], str] = {}  # The calls that nobody has awaited yet, each with a description.
         self.resumed = False  # This attempt has skipped a step, because an earlier attempt had stored it.
         self.has_checkpoints = False  # A graph stores its nodes as steps.
-        self.graph_runs: Counter[str] = Counter()  # By the id of the graph's thread.
-        # This is true while the item can have no stored step that this client does not know. For that, the item must
-        # have had none when the worker claimed it. The job also must not have read the lease's handle, with which
+        self.graph_runs: defaultdict[str, int] = defaultdict(int)  # By the id of the graph's thread.
+        # This is true while the item can have no stored step that this client does not know. For that, the worker's
+        # grant must have brought all that it had. The job also must not have read the lease's handle, with which
         # another process could store one.
         self.knows_all = False
+        self._granted: dict[str, Object] = {}  # The rows of the stored steps that came with the grant, by name.
         self.confirmed_at = now()  # When the board last showed that the lease holds.
         self._forks = _forks  # A later fork matters, because the child process gets the handle without reading it.
         self._names: dict[str, StepName] = {}
@@ -91,7 +94,6 @@ class StepLedger:
             name.calls += 1
             name.under_way += 1
             self._calls.add(call := StepCall(name))
-        call.ended.set_running_or_notify_cancel()  # No waiter can cancel it.
         return call
 
     def leave(self, call: StepCall, *, returned: bool) -> None:
@@ -99,16 +101,29 @@ class StepLedger:
             call.name.under_way -= 1
             call.name.returned |= returned
             self._calls.remove(call)
-        call.ended.set_result(None)
+        call.ended.set()
 
-    def is_known_new(self, name: StepName) -> bool:
-        """Whether a step can run without first asking the board for its stored result.
+    def learn_all(self, rows: Iterable[Object]) -> None:
+        self.knows_all = True
+        for row in rows:
+            self._granted[row["name"]] = row
 
-        That is so if the board would neither have a result, nor refuse the name or the lease.
+    @property
+    def is_private(self) -> bool:
+        """Whether no other process can have the lease's handle."""
+        return self.knows_all and self._forks == _forks
+
+    def known_rows(self, name: StepName) -> list[Object] | None:
+        """Return a step's stored result as a list of one row, or an empty list, or None if the board must be asked.
+
+        A step runs without that question only if the board would refuse neither the name nor the lease.
         """
-        is_new = self.knows_all and self._forks == _forks and name.calls == 1
+        if not (self.is_private and name.calls == 1):
+            return None
+        if row := self._granted.pop(name.text, None):
+            return [row]
         is_valid = bool(_NAME.fullmatch(name.text)) and len(name.text.encode()) <= MAX_NAME_BYTES
-        return is_new and is_valid and now() - self.confirmed_at < CONFIRMED_FOR
+        return [] if is_valid and now() - self.confirmed_at < CONFIRMED_FOR else None
 
     def owns(self, call: StepCall) -> bool:
         return self._names.get(call.name.text) is call.name

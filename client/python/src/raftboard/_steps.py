@@ -23,16 +23,16 @@ from types import GenericAlias, NoneType, UnionType
 from typing import Any, TypeVarTuple, get_args, get_origin
 
 from ._causes import StopWork
-from ._engine import PARTING_TIME, BlockingRunner, Runner, in_thread, linger, log, now
+from ._engine import PARTING_TIME, BlockingRunner, Runner, in_thread, log, now
 from ._errors import Error, LeaseLost
 from ._holding import Hold, send_patiently, send_with_counts
-from ._job_context import is_in_job, place_in, place_of_caller
+from ._job_context import is_in_job, is_inside_step, place_in
 from ._kept import KeptValue
 from ._locks import is_inside_lock
 from ._records import Object, decode, encode
 from ._request import Request, get, post
 from ._step_ledger import StepCall, StepLedger, enclosing_calls
-from ._values import class_of, differences, fields_of, from_json, is_plain_json
+from ._values import class_of, copy_json, differences, fields_of, from_json
 
 # Running a step
 
@@ -56,9 +56,14 @@ async def run_step(
         hold.gate.leave(call, failed=not returned)
 
     try:
-        await hold.gate.enter(call, run, is_inside_step=bool(place_of_caller().steps))
+        await hold.gate.enter(call, run, is_inside_step=is_inside_step())
         step = _Step(hold, run, call, partial(function, *args), returns)
-        value = await (in_own_task(step.value, hold.steps, call) if _may_outlive_caller(run) else step.value())
+        # Steps that begin together must see each other before any function runs. A new task starts late enough.
+        if _may_outlive_caller(run):
+            value = await in_own_task(step.value, hold.steps, call)
+        else:
+            await run.let_others_run()
+            value = await step.value()
         returned = True
         return value
     finally:
@@ -77,7 +82,7 @@ def _may_outlive_caller(run: Runner) -> bool:
     return is_async and not is_inside_lock()
 
 
-@dataclass
+@dataclass(slots=True)
 class _Step:
     hold: Hold
     run: Runner
@@ -109,12 +114,10 @@ class _Step:
     async def _look_up(self) -> list[Object]:
         """Return the step's stored result as a list of one row, or an empty list."""
         hold = self.hold
-        await self.run.let_others_run()  # Steps that begin together must see each other before any function runs.
-        # A name that is known to be new needs no read. But if the lease may have ended, the read shows whether it has.
+        # A name that is known needs no read. But if the lease may have ended, the read shows whether it has.
         may_have_ended = hold.ending or hold.over.is_set() or hold.loss()
-        if not may_have_ended and hold.steps.is_known_new(self.call.name):
-            return []
-        return await self.run(read(hold, [self.name]))
+        rows = None if may_have_ended else hold.steps.known_rows(self.call.name)
+        return await self.run(read(hold, [self.name])) if rows is None else rows
 
     def _is_from_another_client(self, row: Object) -> bool:
         """Whether another program has stored the step in this very attempt. Several programs can adopt one lease."""
@@ -158,8 +161,11 @@ class _Step:
         except (TypeError, ValueError, RecursionError) as error:
             message = f"the step {self.name!r} must return a JSON value: {place_without_json(given)}: {error}"
             raise self._unfit(TypeError(message)) from error
-        with self.hold.handing_in():
+        try:
             value = self._read_back(given, data)
+        except Exception as error:
+            self.hold.note_rejection(error)
+            raise
         # A later attempt would skip a stored step, and would then lack the files that the step has written.
         if self.hold.workspace.files_of_result() != files:
             self._warn("is not stored, because the job's files changed while it ran")
@@ -196,13 +202,15 @@ class _Step:
 
         If it does not fit `returns`, this raises before the value is stored. Otherwise every attempt would get it.
         """
+        copy, is_plain = copy_json(given)
         try:
-            value = from_json(self.returns, decode(data))
+            value = from_json(self.returns, copy if is_plain else decode(data))
         except Exception as error:
             self._report_loss(loss_by_refusal(given, data, error))
             raise
-        with suppress(RecursionError):  # The board refuses a value that is nested so deeply.
-            self._report_loss(loss_in(given, value, data))
+        if not is_plain:  # Plain JSON is stored whole.
+            with suppress(RecursionError):  # The board refuses a value that is nested so deeply.
+                self._report_loss(loss_in(given, value, data))
         return value
 
     def _report_loss(self, loss: str) -> None:
@@ -211,15 +219,15 @@ class _Step:
 
     async def _hand_in(self, data: bytes, forget: Sequence[str] = ()) -> None:
         """Store the result, even if the caller is cancelled meanwhile."""
-        storing = self.hold.session.engine.clean_up(self._store(data, forget))
+        storing = self.run.errand(self._store(data, forget), is_lasting=True)
         try:
-            lease_holds = await self.run.wait_for(storing)
+            lease_holds = await self.run.run(storing)
             if lease_holds:
                 self.hold.steps.confirmed_at = now()
         # The job is being stopped. It has paid for this result, so the request gets a little more time.
         except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):
             with suppress(Exception):  # The caller must get its own exception.
-                await self.run(linger(storing, PARTING_TIME))
+                await self.run(storing.linger(PARTING_TIME))
             raise
         finally:
             storing.cancel()
@@ -337,18 +345,18 @@ async def read(hold: Hold, names: Sequence[str] | None = None, **query: Any) -> 
 
 async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = ()) -> Object:
     """Store encoded values and forget others in one commit, which takes up to 256 names and 1 MiB."""
-    rows = b",".join(b'{"name":%b,"value":%b}' % (encode(name), value) for name, value in steps.items())
-    body = b'{"steps":[%b],"forget":%b}' % (rows, encode(list(forget)))
-    with hold.handing_in():
-        try:
-            answer = await send_with_counts(hold, Request("POST", f"claims/{hold.grant['lease']}/steps", body))
-        except Error as error:
-            if error.code in ("too_large", "bad_request", "bad_encoding"):
-                hold.unfit_values.append(error)
-            raise
+    rows = b",".join([b'{"name":%b,"value":%b}' % (encode(name), value) for name, value in steps.items()])
+    body = b'{"steps":[%b],"forget":[%b]}' % (rows, b",".join(map(encode, forget)))
+    try:
+        answer = await send_with_counts(hold, Request("POST", f"claims/{hold.grant['lease']}/steps", body))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)
-        return answer
+    except Exception as error:
+        if isinstance(error, Error) and error.code in ("too_large", "bad_request", "bad_encoding"):
+            hold.unfit_values.append(error)
+        hold.note_rejection(error)
+        raise
+    return answer
 
 
 # Values for which the board has no room
@@ -419,8 +427,6 @@ def place_without_json(value: Any, path: str = "result", depth: int = DEEPEST_PL
 
 def loss_in(given: Any, back: Any, data: bytes) -> str:
     """Describe the first difference between a result and what came back from its JSON, or return ""."""
-    if is_plain_json(given):  # It is stored whole, and this test is much quicker than a comparison.
-        return ""
     found = next(differences(given, back, "result"), None)
     return f"{found}: {found.advice or _advice(given, data)}" if found else ""
 

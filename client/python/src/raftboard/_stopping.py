@@ -23,6 +23,7 @@ from typing import Any, Protocol
 
 from ._causes import Interrupted, StopWork, is_interruption, job_frames
 from ._engine import PARTING_TIME, Coro, Engine, T, engine, log, now
+from ._latch import Latch
 from ._origin import carried_over
 from ._session import Session
 from ._variables import forget_inherited
@@ -38,7 +39,7 @@ class Held(Protocol):
 
     session: Session
     limit_at: float
-    halted: Future[None]
+    halted: Latch
 
     @property
     def name(self) -> str: ...
@@ -51,20 +52,18 @@ class Held(Protocol):
 async def run_until_halted(job: Awaitable[Any], hold: Held) -> Any:
     """Await a job, and cancel it when it must stop."""
 
-    def halt(_: object) -> None:
+    def halt() -> None:
         if running and not limit.expired():
             limit.reschedule(0)
 
     running = True
     left = hold.time_left()
     async with asyncio.timeout(None if left is None else left + CLOCK_TICK) as limit:
-        halted = asyncio.wrap_future(hold.halted)
-        halted.add_done_callback(halt)
+        hold.halted.when_set_on_loop(halt)
         try:
             return await job
         finally:
             running = False
-            halted.cancel()
 
 
 class _JobThread(threading.Thread):
@@ -95,6 +94,11 @@ class _JobThread(threading.Thread):
         return "".join(job_frames(traceback.extract_stack(frame)).format()).rstrip() if frame else ""
 
 
+def _await_news(news: queue.SimpleQueue[None], timeout: float) -> None:
+    with suppress(queue.Empty):
+        news.get(timeout=timeout)
+
+
 class JobThreads:
     """Runs blocking jobs in threads. Python cannot interrupt a call, so a thread that does not stop is left behind."""
 
@@ -110,40 +114,38 @@ class JobThreads:
 
         Raise TimeoutError if the job had to be interrupted, or if its thread was left behind.
         """
-        outcome: Future[T] = Future()
+        results: list[T] = []
+        errors: list[BaseException] = []
         # This queue only wakes the waits below. An Event would not do, because Ctrl-C could leave its lock held.
-        news: queue.SimpleQueue[object] = queue.SimpleQueue()
+        news: queue.SimpleQueue[None] = queue.SimpleQueue()
 
         def call() -> None:
             try:
-                outcome.set_result(job())
+                results.append(job())
             except BaseException as error:
-                if not outcome.done():  # An interruption may come while the result is being set.
-                    outcome.set_exception(error)
+                errors.append(error)
+            news.put(None)
 
-        outcome.add_done_callback(news.put)
-        hold.halted.add_done_callback(news.put)
+        hold.halted.when_set(partial(news.put, None))
         thread = self._take()
         try:
             thread.jobs.put(carried_over(call))
-            while not (outcome.done() or hold.halted.done()) and (left := hold.limit_at - now()) > 0:
-                with suppress(queue.Empty):
-                    news.get(timeout=min(left, 1))  # On Windows, Ctrl-C does not end a wait.
+            while not (results or errors or hold.halted.is_set) and (left := hold.limit_at - now()) > 0:
+                _await_news(news, min(left, 1))  # On Windows, Ctrl-C does not end a wait.
             # If the job still runs now, it has been halted or has reached its time limit.
-            if interrupted := self._interrupt and not outcome.done():
+            if interrupted := self._interrupt and not (results or errors):
                 thread.interrupt(Interrupted)
             deadline = now() + GRACE
-            while not outcome.done() and (left := deadline - now()) > 0:
-                with suppress(queue.Empty):
-                    news.get(timeout=left)
+            while not (results or errors) and (left := deadline - now()) > 0:
+                _await_news(news, left)
         except BaseException as error:
             if is_interruption(error):
                 hold.session.clean_up(hold.give_up())
-            if not outcome.done():
+            if not (results or errors):
                 thread.interrupt(KeyboardInterrupt if isinstance(error, KeyboardInterrupt) else SystemExit)
             thread.jobs.put(None)
             raise
-        if not outcome.done():
+        if not (results or errors):
             thread.jobs.put(None)
             log.warning("the job of %s does not stop, so the worker leaves its thread behind", hold.name)
             late = TimeoutError("the job did not stop in time")
@@ -151,12 +153,14 @@ class JobThreads:
             raise late
         if interrupted:  # The exception may still be on its way, and must not hit the next job.
             thread.jobs.put(None)
-            raise TimeoutError("the worker has interrupted the job") from outcome.exception()
+            raise TimeoutError("the worker has interrupted the job") from (errors[0] if errors else None)
         self._idle.put(thread)
         # A second Ctrl-C ends `work` before its jobs, so `close` may have run already. Then this thread must end too.
         if self._closed:
             self.close()
-        return outcome.result()
+        if results:
+            return results[0]
+        raise errors[0]
 
     def close(self) -> None:
         self._closed = True

@@ -107,6 +107,8 @@ def _field_to_json(value: Any) -> Any:
 
 def from_json(hint: Any, value: Any) -> Any:
     """Build a value of the type `hint`. A hint that names no class leaves the value as it is."""
+    if hint is Any:
+        return value
     kind, members = get_origin(hint) or hint, get_args(hint)
     if kind is Annotated:
         return from_json(members[0], value)
@@ -128,7 +130,7 @@ def from_json(hint: Any, value: Any) -> Any:
     elif kind is Literal:
         if value in members:
             return value
-    elif kind is Any or not isinstance(kind, type):
+    elif not isinstance(kind, type):
         return value
     elif (built := _instance(kind, members, value)) is not NotImplemented:
         return built
@@ -199,7 +201,7 @@ def _key_from_json(hint: Any, key: str) -> Any:
 
 # What a value loses
 
-_JSON_TYPES = (dict, list, str, int, float, bool, type(None))
+_JSON_TYPES = (str, dict, list, int, float, bool, type(None))
 SECRET_ADVICE = "leave the secret out, and read it where it is needed"
 
 
@@ -217,12 +219,23 @@ def is_secret(kind: type) -> bool:
     return hasattr(kind, "get_secret_value")
 
 
-def is_plain_json(value: Any) -> bool:
-    if type(value) is dict:
-        return all(type(key) is str for key in value) and all(map(is_plain_json, value.values()))
-    if type(value) is list:
-        return all(map(is_plain_json, value))
-    return type(value) in _JSON_TYPES
+def copy_json(value: Any) -> tuple[Any, bool]:
+    """Copy the dicts and lists of a value of any depth, and tell whether it is plain JSON. It must not contain itself.
+
+    The copy of plain JSON is what encoding and decoding would give, and its texts are not read.
+    """
+    containers: list[Any] = [[value]]
+    is_plain = True
+    for container in containers:
+        is_dict = type(container) is dict
+        for key, member in container.items() if is_dict else enumerate(container):
+            kind = type(member)
+            if kind is dict or kind is list:
+                container[key] = copy = member.copy()
+                containers.append(copy)
+            if kind not in _JSON_TYPES or (is_dict and type(key) is not str):
+                is_plain = False
+    return containers[0][0], is_plain
 
 
 def class_of(value: object) -> type:

@@ -335,13 +335,7 @@ async def _suspend(hold: Hold, name: str) -> None:
     hold.gate.suspended_at = name
     await hold.stop("waiting")
     log.info("waiting %s at %s", hold.name, name)
-    halted = hold.halted
-
-    def stop_job() -> None:
-        if not halted.done():
-            halted.set_result(None)
-
-    asyncio.get_running_loop().call_later(UNWINDING_TIME, stop_job)
+    asyncio.get_running_loop().call_later(UNWINDING_TIME, hold.halted.set)
 
 
 async def _all_rows(hold: Hold, name: str, page: Object) -> list[Object]:

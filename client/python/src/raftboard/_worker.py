@@ -1,7 +1,7 @@
 """The worker behind `work`, which claims items, runs their jobs and ends their leases.
 
-A worker has one *slot* for each job that may run at once. A slot works in *series*: it claims an item, and each
-completion claims the next one in the same request, until a completion brings no new item.
+A worker has one *slot* for each job that may run at once. A slot claims an item, and each completion claims the next
+one in the same request. It works in *series*: one ends when a job or an error may have left something in its loop.
 
 A *loop* is a session on the board, which holds a slot's leases. A *hold* is this client's record of one lease.
 """
@@ -11,15 +11,16 @@ import concurrent.futures
 import threading
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import asynccontextmanager, contextmanager, suppress
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, fields
 from itertools import chain, count
 from numbers import Real
-from typing import Any, Generic, Protocol, Self, TypeVar
+from typing import Any, Protocol, Self
 
 from . import _kept
-from ._attachments import Outage, excusing_full_disk, find_kept_output, keeping_refused, store_failed, store_outputs
+from ._advisor import Advisor
+from ._attachments import Outage, excuse_full_disk, find_kept_output, keep_refused, store_failed, store_outputs
 from ._causes import (
     FILES_RETRY_AFTER,
     NoRoomOnDisk,
@@ -33,28 +34,26 @@ from ._causes import (
     lacks_store,
     postponement,
 )
-from ._claiming import MAX_WAIT, ChainedClaim, Claim, as_agent, attempt_limit
+from ._claiming import AsAgent, Claim
 from ._client import Client
 from ._disk import Hidden, HiddenFiles, check_hidden
-from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
-from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
+from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log
+from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable
 from ._holding import Hold, release_for, release_until_budget, warn_of_inputs, with_reason
 from ._job_context import writes_under
 from ._lease import AsyncLease
-from ._patterns import may_name_queue, may_overlap, queue_pattern, warn_of_nested
+from ._patterns import refuse_list
 from ._presence import Presence, Slot
 from ._records import Object, given, millis
-from ._request import Request, get
-from ._rules import Queue, count_again_in
-from ._step_ending import ending_steps
+from ._request import Request
+from ._rules import Queue
+from ._slots import IdleSlots, SlotClaim
+from ._step_ending import EndingSteps
 from ._stopping import GRACE, before_sigterm, draining_on_signals
-from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as, stranded_in, stuck_error
-from ._triggers import TriggerWait
-from ._worker_log import FailureLog, IdleWait, outlook, tell_of_overdue, warn_of_hard_limits
+from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as
+from ._sync import Sync
+from ._worker_log import FailureLog, outlook, tell_of_overdue
 from ._workspace import FileCache, WorkerFiles
-
-C = TypeVar("C", bound=Claim)
-
 
 # Options
 
@@ -113,7 +112,6 @@ def check_retry_for(seconds: float | None, max_attempts: int | None, retry_after
 
 STOP_POLL = 0.1
 MAX_SLOTS = 65_536  # The board can tell only this many slots of a worker apart.
-DEFAULT_ATTEMPTS = 3
 # An item with files is postponed by this long while the cluster has no attachment store. That is long enough for the
 # other items to go first, and short enough not to hold up a worker that starts once there is a store.
 WITHOUT_STORE_DELAY = 10.0
@@ -128,27 +126,38 @@ def name_some(keys: Iterable[str]) -> str:
     return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")
 
 
-@contextmanager
-def logging_cause(hold: Hold) -> Iterator[None]:
-    """Write what a job raises to the attempt's log, and raise it again.
+class ExplainingErrors:
+    """Writes what a job raises to the log of its first attempt, and raises it as the worker must treat it.
 
     The log keeps the cause even where the board stores no reason, as after a cancel or with RetryAfter.
     """
-    try:
-        yield
-    except BaseException as error:
-        hold.log_cause(error)
+
+    def __init__(self, holds: Sequence[Hold]) -> None:
+        self._holds = holds
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        if error is None:
+            return
+        try:
+            if isinstance(error, OSError):
+                excuse_full_disk(self._holds, error)
+        except NoRoomOnDisk as excuse:
+            self._holds[0].log_cause(excuse)
+            raise
+        self._holds[0].log_cause(error)
         stop: Exception | None = error.subgroup(StopWork) if isinstance(error, ExceptionGroup) else None
         # StopWork means that the worker is at fault. Wrapped in a TaskGroup's error, it would count against the item.
         while isinstance(stop, ExceptionGroup):
             stop = stop.exceptions[0]
         if stop:
             raise stop from stop.__cause__
-        raise
 
 
 @dataclass
-class BaseWorker(ABC, Generic[C]):
+class BaseWorker(ABC):
     """Runs the slots of a worker, and ends their attempts. A subclass calls the user's function."""
 
     client: Client
@@ -157,38 +166,47 @@ class BaseWorker(ABC, Generic[C]):
 
     def __post_init__(self) -> None:
         self._session = self.client._session
-        self._max_attempts = self.options.max_attempts  # `_read_schema` may put a default in place of None.
+        refuse_list(self._session, self.pattern)
+        self.options.check()
+        self._advisor = Advisor(self._session, self._description(), self._own_terms())
+        self._sync = Sync(self._session, self._advisor, lambda: self._stopping)
+        self._idle = IdleSlots(lambda: self._stopping, self._until_stopped)
+        self._max_attempts = 0  # The board settles it at the start.
         self._presence = Presence(self._session, self.pattern, lambda: self._stopping)
         self._slot_numbers = count()
         self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
         self._error: BaseException | None = None
         self._interrupted = False
-        # Each of these warnings is given at most once.
-        self._checked_for_nested = self._told_of_disk = False
+        self._told_of_disk = False
         self.signal_name = ""  # Of the signal that began the stop.
         self._lacking_store: dict[str, Object] = {}  # The items that `until_empty` has set aside, with the refusals.
         self._outage = Outage()
         self._failures = FailureLog()
         self._files = WorkerFiles(FileCache(), self.options.until_empty, lambda: self._stopping)
-        self._triggers = TriggerWait(self.pattern)
-        self._idle = IdleWait(self._session, self.pattern)
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
         self._at_end: dict[str, int] = {}  # What `until_empty` has left in the queue, for the summary.
         self._counting = threading.Lock()
-        self._needs_schema = bool(self.options.retry_for) or self._max_attempts is None
-        self._needs_schema |= may_name_queue(self._session, self.pattern)
-        self._reading_schema = asyncio.Lock()
-        # A board limits the number of waiting requests. So only the idle slot that has this lock waits at the board.
-        self._idle_wait = asyncio.Lock()
+        self._has_started = False
+        self._starting = asyncio.Lock()
+
+    def _description(self) -> Object:
+        return given(
+            pattern=self.pattern,
+            max_attempts=self.options.max_attempts,
+            retry_for_ms=millis(self.options.retry_for) or None,
+            until_empty=bool(self.options.until_empty),
+        )
+
+    def _own_terms(self) -> Object:
+        return given(ttl_ms=millis(self.options.ttl), time_limit_ms=millis(self.options.time_limit) or None)
 
     @property
     def _stopping(self) -> bool:
         return self._stopped or (self.options.stop is not None and self.options.stop.is_set())
 
     async def run(self) -> WorkSummary:
-        self.options.check()
         concurrency = self.options.concurrency
         self._presence.policy = given(
             slots=min(concurrency, MAX_SLOTS),
@@ -273,7 +291,7 @@ class BaseWorker(ABC, Generic[C]):
 
     async def _give_all_back(self, cause: BaseException) -> None:
         """Give back the items of all slots. The slots cannot do it themselves, because their jobs may never return."""
-        async with self._idle_wait:  # The idle slots stop waiting first, or they would be granted these items.
+        async with self._idle.waiting:  # The idle slots stop waiting first, or they would be granted these items.
             idle = [claim for claim in self._claims.copy() if not claim.holds]
             await asyncio.gather(*(claim.close(cause) for claim in idle))
             await asyncio.gather(*(claim.abandon(cause) for claim in self._claims.copy()))
@@ -300,10 +318,13 @@ class BaseWorker(ABC, Generic[C]):
         failures = 0
         try:
             while not self._stopping:
+                done = self._counts["done"]
                 try:
                     await self._run_series(slot)
                     failures = 0
                 except Error as error:
+                    if self._counts["done"] > done:
+                        failures = 0
                     # The item was cancelled or has exceeded its time limit. The slot can claim again without a pause.
                     if isinstance(error, LeaseLost) and error.cause in HALTS:
                         log.warning("the worker gives up a job: %s", error.message)
@@ -322,163 +343,136 @@ class BaseWorker(ABC, Generic[C]):
         log.warning("the worker continues after an error: %s", error)
         await self.client._run(asyncio.sleep(backoff(failures)))
 
-    async def _read_schema(self) -> None:
-        """Settle the pattern and the attempt limit. The default limit is never below that of a namespace."""
-        async with self._reading_schema:
-            if self._stopping or not self._needs_schema:
-                return
-            self.pattern = await queue_pattern(self._session, self.pattern)
-            self._presence.set_pattern(self.pattern)
-            self._triggers, self._idle = TriggerWait(self.pattern), IdleWait(self._session, self.pattern)
-            namespaces = (await self._session.send(get("schema")))["namespaces"]
-            reached = [space for space in namespaces if may_overlap(self.pattern, space["pattern"])]
-            if self._max_attempts is None:
-                self._max_attempts = max([DEFAULT_ATTEMPTS, *(space.get("max_attempts", 0) for space in reached)])
-            if self.options.retry_for:
-                warn_of_hard_limits(self.options.retry_for, reached, self._session.config.board)
-            self._needs_schema = False
+    async def _start(self) -> None:
+        async with self._starting:
+            if not (self._stopping or self._has_started):
+                await self._advisor.start()
+                self.pattern, self._max_attempts = self._advisor.pattern, self._advisor.max_attempts
+                self._presence.set_pattern(self.pattern)
+                self._has_started = True
 
     async def _run_series(self, slot: Slot) -> None:
-        """Claim, and work for as long as each completion brings more."""
-        if self._needs_schema:
-            await self.client._run(self._read_schema())
-        limit = (self._max_attempts or None) if self.options.retry_for else attempt_limit(self._max_attempts)
-        claim = self._new_claim(
-            {
-                "next": self.pattern,
-                "ttl_ms": millis(self.options.ttl),
-                "max_attempts": limit,
-                "time_limit_ms": millis(self.options.time_limit) or None,
-            }
-        )
-        claim.slot = slot
+        run = self.client._run
+        if not self._has_started:
+            await run(self._start())
+        claim = self._new_claim(slot)
         self._claims.add(claim)
         try:
-            # If `_work_through` leaves an attempt open, the scope gives the item back without using that attempt.
-            async with claim.scope(self.client._run):
-                await self.client._run(self._acquire(claim))
-                await self._work_through(claim)
+            # If an attempt stays open, the scope gives the item back without using that attempt.
+            async with claim.scope(run):
+                goes_on = True
+                while goes_on and not self._stopping:
+                    if claim.holds:
+                        goes_on = await self._work(claim)
+                    else:
+                        await run(self._idle.acquire(claim))
         finally:
             self._claims.discard(claim)
 
     @abstractmethod
-    def _new_claim(self, body: Object) -> C: ...
+    def _new_claim(self, slot: Slot) -> SlotClaim: ...
 
     @abstractmethod
-    async def _work_through(self, claim: C) -> None: ...
+    async def _work(self, claim: SlotClaim) -> bool:
+        """Run one job on the claim's leases, and return whether the series goes on."""
 
-    @contextmanager
-    def _working_on(self, claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
-        """Wrap one call of the function. Afterwards, clean up after its leases and count how each has ended."""
+    @abstractmethod
+    async def _attempt_all(self, claim: SlotClaim, leases: Sequence[AsyncLease]) -> None: ...
+
+    async def _work_on(self, claim: SlotClaim, holds: Sequence[Hold]) -> None:
+        """Make the attempts of one call of the function."""
         self._working[claim] = [hold.name for hold in holds]
         for hold in holds:
             hold.workspace.worker, hold.workspace.hidden = self._files, self.options.hidden
-            hold.board_retries = bool(self.options.retry_for)
             at_limit = self._max_attempts and hold.grant["attempt"] >= self._max_attempts
             hold.worker_limit = bool(at_limit or self.options.retry_for)
+        loss = None
         try:
-            yield
+            try:
+                await self._attempt_all(claim, [AsyncLease(hold, self.client) for hold in holds])
+            except LeaseLost as error:  # As at a time limit.
+                loss = error
+            for hold in holds:
+                if counted_as(hold) == "failed":
+                    await store_failed(hold, self.client._run, self.options.keep_failed)
+            if loss:
+                raise loss
         finally:
-            self._idle.restart()
+            self._advisor.note_job_end()
             del self._working[claim]
             tell_of_overdue(holds)
             for hold in holds:
-                hold.close()
-                if hold.ended != "postponed":
-                    self._lacking_store.pop(hold.name, None)
-                if hold.ended == "done" and hold.grant.get("previous"):
-                    hold.kept_output().remove()  # What an earlier attempt has kept is stored now, or outdated.
-                if hold.attempt_log.keeps_output and _kept.is_full():
-                    full = f"{_kept.root()} is full of output that could not be stored: remove what you do not need"
-                    self._stopped, self._error = True, self._error or StopWork(full)
-                if hold.workspace.close():
-                    hold.remove_workspace()
-                    if hold.ended == "done" and hold.workspace.moved_files:
-                        self._outage = Outage()
-                # A lease is `settled` once it is known to have ended on the board. Any other lease may still be in the
-                # slot's loop. The claim notes that, since closing the loop could end an attempt that is meant to go on.
-                claim.left_leases |= not hold.settled
-                claim.needs_loop |= not (hold.settled or hold.ended_elsewhere or hold.halt() == "cancelled")
-                if hold.ended == "done":
-                    self._presence.note_success(hold.slot)
-            with self._counting:
-                self._counts.update(map(counted_as, holds))
+                self._clean_up_after(claim, hold)
 
-    def _claims_with_completion(self, claim: Claim) -> bool:
+    def _clean_up_after(self, claim: SlotClaim, hold: Hold) -> None:
+        hold.close()
+        if hold.ended != "postponed":
+            self._lacking_store.pop(hold.name, None)
+        if hold.ended == "done" and hold.grant.get("previous"):
+            hold.kept_output().remove()  # What an earlier attempt has kept is stored now, or outdated.
+        if hold.attempt_log.keeps_output and _kept.is_full():
+            full = f"{_kept.root()} is full of output that could not be stored: remove what you do not need"
+            self._stopped, self._error = True, self._error or StopWork(full)
+        if hold.workspace.close():
+            hold.remove_workspace()
+            if hold.ended == "done" and hold.workspace.moved_files:
+                self._outage = Outage()
+        # A lease is `settled` once it is known to have ended on the board. Any other lease may still be in the slot's
+        # loop. The claim notes that, since closing the loop could end an attempt that is meant to go on.
+        if not hold.settled:
+            claim.left_leases = True
+            claim.needs_loop |= not (hold.ended_elsewhere or hold.halt() == "cancelled")
+        with self._counting:
+            self._counts[counted_as(hold)] += 1
+
+    def _claims_with_completion(self, claim: SlotClaim) -> bool:
         """Whether a completion should also claim the next item.
 
         It should not if a job has acted as an agent in the slot's loop, because the next job then needs a new loop.
+        Nor should it while large transfers wait for their turn. It would wait behind the other slots' downloads, and
+        its lease would need renewals meanwhile.
         """
-        return not (self._stopping or claim.was_agent)
-
-    async def _acquire(self, claim: Claim) -> None:
-        if not self._stopping:
-            await claim.acquire()
-        if not (claim.holds or claim.pauses_slot):
-            async with self._idle_wait:
-                if not self._stopping:
-                    await first(claim.acquire(MAX_WAIT), self._until_stopped())
-        # The board has passed over this slot. The slot pauses outside the lock, so that another can wait for an item.
-        if claim.slot and claim.pauses_slot:
-            await self._presence.log_reason_for_waiting(claim.answer, claim.slot.number)
-            await first(claim.pause(), self._until_stopped())
+        is_last_in_loop = self._stopping or claim.was_agent
+        return not (is_last_in_loop or claim.is_batch or self._session.window.has_waiting_requests)
 
     async def _until_stopped(self) -> None:
-        """Return when the worker stops. With `until_empty`, count the queue meanwhile, and stop when it is empty."""
-        count_at = 0.0
+        """Return when the worker stops. Meanwhile, ask the board why it is idle, and whether its queue has ended."""
         while not self._stopping:
             await asyncio.sleep(STOP_POLL)
-            if not self._checked_for_nested:
-                had_job = bool(self._working or self._counts)
-                await warn_of_nested(
-                    self.client._session, self.pattern, found_any=had_job, waits=not self.options.until_empty
-                )
-                self._checked_for_nested = True
-            if self.options.until_empty and now() >= count_at:
-                began = now()
-                # The claim that runs at the same time reports an outage.
-                with suppress(Unavailable, RateLimited):
-                    await self._stop_if_empty()
-                count_at = now() + count_again_in(now() - began)
+            if self._working:
+                continue
+            set_aside = self._lacking_store.copy()
+            try:
+                if end := await self._advisor.check_for_end(len(set_aside)):
+                    self._stop_at(end, set_aside)
+            except (Unavailable, RateLimited):  # The claim that runs at the same time reports an outage.
+                pass
+            except Error:
+                if self.options.until_empty:  # Any other worker only misses a notice.
+                    raise
 
-    async def _stop_if_empty(self) -> None:
-        queue = Queue.parse(await self.client._session.send(get("queue", pattern=self.pattern)))
-        # The worker goes on if more items may come, or if some are left that it could take. It cannot take those that
-        # are assigned to others, or those that are stranded because no worker's disk can hold their files.
-        if queue.left > queue.for_others + stranded_in(queue) or queue.open:
-            self._stop_if_rest_lacks_store(queue)
-            waits_for_others = queue.counts["held"] and not self._working
-            if waits_for_others:
-                await self._idle.explain()
-            return self._triggers.explain(queue)
-        self._triggers.note_feeders(await self._triggers.count(self._session.send))
-        self._stopped = True
-        has_seen_items = self._working or self._counts or any(queue.counts.values())
-        if not has_seen_items:
-            log.warning("no item matches %s, so the worker has done nothing", self.pattern)
-        self._at_end = {"cancelled_in_queue": queue.counts["cancelled"], "for_others": queue.for_others}
-        if queue.counts["parked"] or queue.stuck or stranded_in(queue):
-            self._error = self._error or stuck_error(self.pattern, queue)
-
-    def _stop_if_rest_lacks_store(self, queue: Queue) -> None:
-        """Stop with an error if only items are left whose files need a store, which the cluster lacks."""
-        set_aside = self._lacking_store.copy()
-        unblocked = sum(queue.counts[status] for status in ("ready", "delayed", "held")) - queue.for_others
-        if set_aside and unblocked <= len(set_aside) + stranded_in(queue) and not queue.open:
+    def _stop_at(self, end: Object, set_aside: Mapping[str, Object]) -> None:
+        queue, error = Queue.parse(end["queue"]), None
+        if end["verdict"] == "needs_store":
             problem = set_aside[min(set_aside)]
             message = f"the files of {name_some(set_aside)} wait for a store: {problem['message']}"
-            self._stopped = True
-            self._error = self._error or StuckWithoutStore(queue.json | problem | {"message": message})
+            error = StuckWithoutStore(queue.json | problem | {"message": message})
+        else:
+            self._at_end = {"cancelled_in_queue": queue.counts["cancelled"], "for_others": queue.for_others}
+        stuck = Stuck(queue.json | end["stuck"] | {"code": "stuck"}) if "stuck" in end else None
+        self._stopped, self._error = True, self._error or error or stuck
 
     async def _end_without_job(self, lease: AsyncLease) -> bool:
         """End the attempt if its job need not run, or must not because its budget is spent.
 
         Return whether it has ended.
         """
-        if await self._store_kept_output(lease):
+        grant = lease._hold.grant
+        was_tried = grant.get("previous") or lease.key in self._lacking_store
+        if was_tried and await self._store_kept_output(lease):
             return True
         # With finish_only, the budget is spent, and the board has granted the item only to store finished work.
-        if not lease._held.grant.get("finish_only"):
+        if not grant.get("finish_only"):
             return False
         await lease._finish(release_until_budget(lease._held.attempt_log), "postponed")
         return True
@@ -521,26 +515,11 @@ class BaseWorker(ABC, Generic[C]):
         self._outage = Outage()
         return True
 
-    @asynccontextmanager
-    async def _storing_failed(self, holds: Sequence[Hold]) -> AsyncIterator[None]:
-        """After the block, store the output directories of failed jobs if `keep_failed` asks for that."""
-        loss = None
-        try:
-            yield
-        except LeaseLost as error:  # As at a time limit.
-            loss = error
-        for hold in holds:
-            if counted_as(hold) == "failed":
-                await store_failed(hold, self.client._run, self.options.keep_failed)
-        if loss:
-            raise loss
-
-    async def _deliver(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
+    async def _deliver(self, claim: SlotClaim, lease: AsyncLease, result: Any) -> None:
         """Complete the item with the job's result. If that cannot be stored, fail or postpone the attempt instead."""
         try:
             if not lease._held.ended:
-                with lease._held.handing_in():
-                    await self._complete(claim, lease, result)
+                await self._complete(claim, lease._held, {"result": result})
         except (TypeError, ValueError, RecursionError, OSError) as error:  # The result is not JSON, or a file is unfit.
             await self._fail(lease, error)
         except LeaseLost:
@@ -556,34 +535,31 @@ class BaseWorker(ABC, Generic[C]):
                 raise
             await self._fail(lease, error)
 
-    async def _complete(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
-        files = await store_outputs(lease._held, self.client._run, {"result": result})
-        async with keeping_refused(lease._held, self.client._run, {"result": result}):
-            await self._send_result(claim, lease, result, files)
-
-    async def _send_result(self, claim: ChainedClaim, lease: AsyncLease, result: Any, files: Object) -> None:
-        """Keep trying while the lease lives, because giving up would throw finished work away."""
-        key, failures = None, 0
-        while True:
-            if key is None:  # A repeat under the same idempotency key must keep its body.
-                # While large transfers wait for their turn, the completion claims no next item. With a claim, it would
-                # wait behind the other slots' downloads, and its lease would need renewals meanwhile.
-                chains = self._claims_with_completion(claim) and not claim.session.window.has_waiting_requests
-                body = lease._held.encode_result({"result": result} | files | (given(**claim.body) if chains else {}))
+    async def _complete(self, claim: SlotClaim, hold: Hold, completion: Object) -> None:
+        try:
+            files = await store_outputs(hold, self.client._run, completion)
             try:
-                request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
-                await self.client._run(claim.complete(request))
-                return
+                await self._send_result(claim, hold, completion | files)
+            except Error as error:
+                await keep_refused(hold, self.client._run, error, completion)
+                raise
+        except Exception as error:
+            hold.note_rejection(error)
+            raise
+
+    async def _send_result(self, claim: SlotClaim, hold: Hold, completion: Object) -> None:
+        """Keep trying while the lease lives, because giving up would throw finished work away."""
+        run, path, body = self.client._run, f"claims/{hold.grant['lease']}/complete", hold.encode_result(completion)
+        failures = 0
+        while True:
+            request = Request("POST", path, body, items=int(self._claims_with_completion(claim)))
+            try:
+                return await run.run(run.errand(claim.complete(hold, request)))
             except Error as error:
                 full = error.code == "limit_board_bytes" and not self.options.until_empty
                 may_pass = is_transient(error) or full
-                if not may_pass or lease._held.final_loss() or self._stopping:
+                if not may_pass or hold.final_loss() or self._stopping:
                     raise
-                # After an unknown outcome, repeat that request under its key. After a full board, make a new request.
-                if isinstance(error, UnknownOutcome):
-                    key = error.idempotency_key
-                elif full:
-                    key = None
                 await self._pause(error, failures)
                 failures += 1
 
@@ -639,35 +615,36 @@ class BaseWorker(ABC, Generic[C]):
 
 
 @dataclass
-class Worker(BaseWorker[ChainedClaim]):
+class Worker(BaseWorker):
     function: Callable[[AsyncLease], Awaitable[Any]]
 
-    def _new_claim(self, body: Object) -> ChainedClaim:
-        return ChainedClaim(self.client._session, **body)
+    def _new_claim(self, slot: Slot) -> SlotClaim:
+        return SlotClaim(self._sync, slot, batch_size=None)
 
-    async def _work_through(self, claim: ChainedClaim) -> None:
-        run = self.client._run
-        while claim.holds and not self._stopping:
-            hold = claim.holds[0]
-            with self._working_on(claim, [hold]):
-                if not await self._end_without_job(lease := AsyncLease(hold, self.client)):
-                    async with self._storing_failed([hold]):
-                        await self._attempt(claim, lease)
-            # The series ends if no completion has brought a next item. If the board has refused the claim for one,
-            # the next series gets that refusal.
-            if claim.holds[0] is hold:
-                return
-            if not claim.holds[0].is_renewing:
-                await run(claim.holds[0].start())
+    async def _work(self, claim: SlotClaim) -> bool:
+        hold = claim.holds[0]
+        if not hold.is_renewing:
+            await self.client._run(hold.start())
+            return True
+        await self._work_on(claim, [hold])
+        if claim.holds[0] is not hold:  # The completion has brought the next item.
+            return True
+        if goes_on := hold.settled and claim.is_reusable:
+            claim.holds = []
+        return goes_on
 
-    async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:
+    async def _attempt_all(self, claim: SlotClaim, leases: Sequence[AsyncLease]) -> None:
+        (lease,) = leases
+        if await self._end_without_job(lease):
+            return None
+        holds = [lease._hold]
         try:
-            warn_of_inputs([lease._held])
-            with writes_under([lease._held]), logging_cause(lease._held), excusing_full_disk([lease._held]):
+            warn_of_inputs(holds)
+            with writes_under(holds), ExplainingErrors(holds):
                 if lease._may_have_files:
                     await lease.download()
-                with as_agent(claim, [lease._held]):
-                    async with ending_steps(lambda: [lease._held], self.client._run):
+                with AsAgent(claim, holds):
+                    async with EndingSteps(lambda: holds, self.client._run):
                         result = await self.function(lease)
             if lease._held.is_stopped:
                 lease.check()

@@ -186,7 +186,9 @@ class Workspace:
 
     def files_of_result(self) -> set[tuple[str, int, int]]:
         """List the outputs, and the tree of `work --git`, with the size and time of each file."""
-        found = set()
+        found: set[tuple[str, int, int]] = set()
+        if not (self.outputs or self.inherited):
+            return found
         for root in filter(None, (self.outputs, os.environ.get("RAFTBOARD_WORK_TREE") if self.inherited else None)):
             for folder, below, names in os.walk(str(root)):
                 below[:] = [name for name in below if not re.fullmatch(r"__pycache__|\.\w*cache", name)]
