@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/planted"
 )
 
 // A work batch is one command with many claims, completions, failures and releases. Each is a WorkStep, which this file
@@ -192,7 +193,9 @@ func (b *Board) judgeBatch(ans answer, err error, n int) error {
 		return err
 	// This is a late copy of a batch that has run. One by one, its steps would get new keys, and so run again.
 	case boardpb.Code_CODE_EXPIRED_REQUEST:
-		return err
+		if !planted.Bug("M80") {
+			return err
+		}
 	}
 	if errors.Is(err, ErrLimitKeys) {
 		b.keysShort.note()

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/planted"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -32,7 +33,7 @@ func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyR
 	}
 	attempts := slices.DeleteFunc(slices.Clone(report.Attempts), func(a *boardpb.AttemptReport) bool {
 		ends, stores := carriers[carrier{key: a.Key}], carriers[carrier{key: a.Key, storesSteps: true}]
-		return !ends && (!stores || a.Last)
+		return !ends && (!stores || a.Last || planted.Bug("M81"))
 	})
 	if len(attempts) == 0 {
 		return c.Conn.Apply(ctx, request)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -138,5 +140,58 @@ func TestSyncIsRefusedAsAWholeWithoutRoomForItsKey(t *testing.T) {
 			c.t.Fatal(err)
 		}
 		c.call(429, "POST /sync", syncBody(claimPart(s.loops[0], 1)), "Idempotency-Key: one-more").want(`{"code":"limit_idempotency_keys"}`)
+	})
+}
+
+func TestCopiesOfASyncOfSeveralCommandsRunNoPartAgain(t *testing.T) {
+	t.Parallel()
+	long := `"` + strings.Repeat("x", 200_000) + `"`
+	for name, values := range map[string][]string{"rejected": {`"hunter2"`}, "long": slices.Repeat([]string{long}, 6)} {
+		var isStrict atomic.Bool
+		hook := func(ctx context.Context, e *transport.Exchange) (string, error) {
+			if !isStrict.Load() {
+				return "", nil
+			}
+			return rejectPasswords(ctx, e)
+		}
+		hooked := clustertest.Options{Nodes: 3, Configure: func(_ int, c *transport.Config) { c.Hooks.BeforeWrite = hook }}
+		runCluster(t, hooked, func(t *testing.T, c *session) {
+			t.Log(name)
+			c.postNumbered(0, 4)
+			s := newSyncer(c, 2)
+			held := s.send(claimPart(s.loops[0], 1)).text("parts.0.claims.0.lease")
+			var parts []string
+			for _, value := range values {
+				parts = append(parts, stepPart(held, "draft", value))
+			}
+			parts = append(parts, claimPart(s.loops[1], 1))
+			granted := fmt.Sprintf("parts.%d.claims.0.lease", len(values))
+			isStrict.Store(true)
+			first := s.send(parts...)
+			isStrict.Store(false)
+			again := c.at(1).call(200, "POST /sync", syncBody(parts...), laneKey(s.sent))
+			if first.text(granted) != again.text(granted) || first.text("parts.0.status") != again.text("parts.0.status") {
+				t.Errorf("the repeat got %.1000s, and the first request %.1000s", again.body, first.body)
+			}
+
+			s.send(leasePart(held, `"steps":{"forget":["draft"]}`))
+			c.at(2).call(409, "POST /sync", syncBody(parts...), laneKey(s.sent-1)).want(`{"code":"expired_request"}`)
+			c.call(200, "GET /steps/claims/0", "").want(`{"steps":[]}`)
+			c.call(200, "GET /queue?pattern=claims/*", "").want(`{"counts":{"held":2,"ready":2}}`)
+		})
+	}
+}
+
+func TestARepeatGetsItsOutcomesAfterItsLoopHasEnded(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.postNumbered(0, 2)
+		s := newSyncer(c, 1)
+		held := s.claimAll()[0]
+		parts := []string{stepPart(held, "plan", "1"), leasePart(held, completed+`,"claim":1`)}
+		s.send(parts...)
+		c.call(200, "DELETE /loops/"+s.loops[0], "")
+		c.call(200, "POST /sync", syncBody(parts...), laneKey(s.sent)).
+			want(`{"parts":[{"outcome":"ok"},{"outcome":"ok","claims":null,"no_more":{"status":409}}]}`)
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/testing/planted"
 	"raftboard/transport/inprocess"
 	wirepb "raftboard/transport/pb"
 )
@@ -38,6 +39,9 @@ func (q *request) addStoredSteps(parts []syncPart) {
 		at := wanted[i]
 		h := at.part.grants[at.grant].Handle
 		page, _, err := q.board.Steps(inprocess.Patient(q.r.Context()), &wirepb.StepsQuery{Key: h.Key, Generation: h.Generation}, client.ReadOptions{})
+		if planted.Bug("M83") && len(page.GetSteps()) > 1 { // the bug: a page passes for all steps
+			page.Steps = page.Steps[:1]
+		}
 		if isWhole := err == nil && page.Next == ""; !isWhole {
 			return nil
 		}

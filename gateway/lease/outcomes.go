@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/planted"
 	"raftboard/transport/inprocess"
 )
 
@@ -115,6 +116,7 @@ func (ls *Loops) finish(ctx context.Context, who Caller, loop string, op *boardp
 	case o.isGranted():
 		grants, err := c.accept(ctx, o.Claim)
 		switch {
+		case err == nil && o.Claim.Replayed && planted.Bug("M82"): // the bug: a repeat is not told of its grants
 		case err == nil:
 			o.Grant = &grants[0]
 		case leaseLost(err), errors.Is(err, client.ErrStopping): // a retry, and the lease or the board has ended since the first try

@@ -24,7 +24,9 @@ func answers(ops []history.Op, a *Order, overHTTP bool) (found []Finding) {
 	first, again := identities(a)
 	for i := range ops {
 		// A step sends no command, one or several, so judgeSteps finds them by their values. judgeRework does so for an answer.
-		if op := &ops[i]; !op.Kind.Reads() && op.Kind != terms.Step && op.Kind != terms.Answer {
+		// judgeSync looks for each part of a request.
+		op := &ops[i]
+		if hasOwnChecker := op.Kind == terms.Step || op.Kind == terms.Answer || terms.IsSync(op.Kind); !op.Kind.Reads() && !hasOwnChecker {
 			found = append(found, answer(op, a, first, overHTTP)...)
 		}
 	}

@@ -65,6 +65,9 @@ type payment struct {
 func paymentsIn(ops []history.Op) (bill []payment) {
 	for i := range ops {
 		op := &ops[i]
+		if op.Kind == terms.Sync {
+			bill = append(bill, syncCallOf(op).payments()...)
+		}
 		if op.Kind != terms.Report && op.Kind != terms.Step {
 			continue
 		}

@@ -45,6 +45,9 @@ func Demanded(run history.Run) Demand {
 	case "work":
 		d.Kinds = []history.Kind{history.Post, history.ClaimNext, history.Partial, history.Complete}
 		d.States = slices.Concat([]State{Renewed, BehindBacklog}, workStates(run, 80), steeringStates())
+	case history.SyncWorkload:
+		d.Kinds = []history.Kind{history.Post, terms.Sync, terms.ReadBudget}
+		d.States = []State{Renewed, Served, Chained, terms.StepInBatch, terms.GrantWithSteps, terms.RepeatAnswered, terms.LateCopyRefused}
 	case "retry":
 		d.Kinds = []history.Kind{history.Append, history.Set}
 		d.States = []State{Resent, Conflicted, BodyReused}

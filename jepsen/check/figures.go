@@ -98,7 +98,7 @@ func (f *Figures) count(r *history.Applied) {
 	case *boardpb.Command_Fail, *boardpb.Command_Release:
 		f.GivenBack++
 	case *boardpb.Command_Claim, *boardpb.Command_ClaimNext:
-		if r.Result.Renewed {
+		if keys := r.Result.Results; r.Result.Renewed || len(keys) == 1 && keys[0].Renewed {
 			return
 		}
 		f.Grants++

@@ -12,9 +12,10 @@ type Rule struct {
 // R registers and single answers, S repeats, A appended lists, T transactions, L leases, Q
 // queued work, F feeds, H reads that are stale or fresh, E shared files that are edited, U what was
 // uttered on desks, B members, I authors, K locks on paths, P what triggers post, J the steps of jobs,
-// X their waits, Y schedules, Z rework.
+// X their waits, Y schedules, Z rework, O the outcomes of the route sync.
 func Rules() []Rule {
-	return slices.Concat(boardRules(), mediumRules(), lockRules(), triggerRules(), stepRules(), waitRules(), scheduleRules(), reworkRules())
+	return slices.Concat(boardRules(), mediumRules(), lockRules(), triggerRules(), stepRules(), waitRules(), scheduleRules(), reworkRules(),
+		syncRules())
 }
 
 func boardRules() []Rule {
@@ -186,6 +187,17 @@ func reworkRules() []Rule {
 		{"Z3", "only its assignee answers a question, once until it is retried, and an acknowledged answer is stored"},
 		{"Z4", "a job gets exactly the answer that stands, also when it replaces an earlier one"},
 		{"Z5", "once a cancel with children has returned, every descendant has ended, and none is granted"},
+	}
+}
+
+// syncRules are those of the route sync.
+func syncRules() []Rule {
+	return []Rule{
+		{"O1", "a repeat of a request gets the same outcomes, less the grants that have ended, and only a late copy is refused"},
+		{"O2", "a part takes effect once if it is acknowledged and otherwise never, and no copy of its request runs it again"},
+		{"O3", "a worker is told of every grant that lasts until its request is answered"},
+		{"O4", "the steps that come with a grant are exactly the stored ones"},
+		{"O5", "the command that stores a step carries its counts"},
 	}
 }
 

@@ -117,6 +117,8 @@ func statesOfWorkload(h *history.History, a *Order) (met map[State]int) {
 		met, _ = Triggers(h, a)
 	case "steps":
 		met, _ = judgeSteps(h, a)
+	case history.SyncWorkload:
+		met, _ = judgeSync(h, a)
 	case "waits":
 		met, _ = judgeWaits(h, a)
 	case "rework":

@@ -36,32 +36,39 @@ type stepCheck struct {
 // (rules J1, J3 and J4). Leases checks J2, because it knows who holds an item. The model assumes that an attempt calls
 // each step at most once, and never after it has forgotten that step.
 func judgeSteps(h *history.History, a *Order) (map[State]int, []Finding) {
-	c := &stepCheck{steps: map[string]map[string]storedStep{}, inherited: map[attemptName]map[string]storedStep{},
-		accepted: map[storedStep]bool{}, expired: map[attemptName]bool{}, met: map[State]int{}}
-	windows, _ := Leases(a)
-	grants := map[place]attemptName{}
-	for _, w := range windows {
-		attempt := attemptName{w.Key, w.Generation}
-		grants[w.granted] = attempt
-		c.expired[attempt] = w.Cause == causeExpired
-	}
-	for i := range a.Records {
-		r := &a.Records[i]
-		if attempt, granted := grants[placeOf(r)]; granted {
-			c.inherited[attempt] = maps.Clone(c.steps[attempt.key])
-		}
-		if r.OK() {
-			c.follow(r, a.leases.selected[placeOf(r)].keys)
-		} else if r.Command.GetStoreSteps() != nil && r.Result.Code == boardpb.Code_CODE_STALE_LEASE {
-			c.met[terms.StepFenced]++
-		}
-	}
+	c := followSteps(a)
 	for i := range h.Ops {
 		if op := &h.Ops[i]; op.Kind == terms.Step {
 			c.judgeCall(op)
 		}
 	}
 	return c.met, c.found
+}
+
+// followSteps runs the model over all commands in the agreed order.
+func followSteps(a *Order) *stepCheck {
+	c := &stepCheck{steps: map[string]map[string]storedStep{}, inherited: map[attemptName]map[string]storedStep{},
+		accepted: map[storedStep]bool{}, expired: map[attemptName]bool{}, met: map[State]int{}}
+	windows, _ := Leases(a)
+	grants := map[place][]attemptName{}
+	for _, w := range windows {
+		attempt := attemptName{w.Key, w.Generation}
+		grants[w.granted] = append(grants[w.granted], attempt)
+		c.expired[attempt] = w.Cause == causeExpired
+	}
+	for i := range a.Records {
+		r := &a.Records[i]
+		if r.OK() {
+			c.follow(r, a.leases.selected[placeOf(r)].keys)
+		} else if r.Command.GetStoreSteps() != nil && r.Result.Code == boardpb.Code_CODE_STALE_LEASE {
+			c.met[terms.StepFenced]++
+		}
+		// A retry may serve several waiting claims, after it has forgotten the steps of their items.
+		for _, attempt := range grants[placeOf(r)] {
+			c.inherited[attempt] = maps.Clone(c.steps[attempt.key])
+		}
+	}
+	return c
 }
 
 // follow applies an accepted command to the model. selectedKeys are the items that a retry has taken.

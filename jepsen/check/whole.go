@@ -72,6 +72,9 @@ func (e *evidence) ofWorkload() []Finding {
 		return e.lease()
 	case "work":
 		return e.work()
+	case history.SyncWorkload:
+		_, found := judgeSync(e.History, e.order)
+		return append(found, e.work()...)
 	case "operations":
 		return e.operations()
 	case "soak":

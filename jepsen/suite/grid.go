@@ -59,6 +59,7 @@ func rows() []string {
 		"rework       o # o # # o o o o o . # o .",
 		"lease-http   o # o o # o . . o o . o . .",
 		"work-http    o # o # o o . . o o . o . .",
+		"work-sync    o # # # # o o o o o . o o .",
 		"retry-http   o o # # o o . . o o . o . .",
 	}
 }

@@ -35,7 +35,7 @@ func (s *script) pay() {
 	for round := 1.0; s.goesOn(round == 1); round++ {
 		s.setQueue(budgetOf(15 * round))
 		s.paying.Store(true)
-		for s.goesOn(round == 1) && !s.readBudget(s.name, s.c) {
+		for s.goesOn(round == 1) && !s.readBudget(s.name, s.c, paidItems) {
 			fill()
 			s.pauseBriefly(s.hard)
 		}
@@ -45,12 +45,12 @@ func (s *script) pay() {
 	}
 }
 
-// readBudget records the sum of the budget, and tells whether it is spent.
-func (s *staff) readBudget(name string, c *client.Client) (spent bool) {
+// readBudget records the sum of the budget on a pattern, and tells whether it is spent.
+func (s *staff) readBudget(name string, c *client.Client, pattern string) (spent bool) {
 	ctx, cancel := context.WithTimeout(s.hard, callPatience)
 	defer cancel()
-	rec := s.env.Log.Begin(history.Op{Client: name, Kind: terms.ReadBudget, Board: s.env.Board, Key: paidItems})
-	got, _, err := c.Board(s.env.Board).Rules(ctx, paidItems, client.ReadOptions{})
+	rec := s.env.Log.Begin(history.Op{Client: name, Kind: terms.ReadBudget, Board: s.env.Board, Key: pattern})
+	got, _, err := c.Board(s.env.Board).Rules(ctx, pattern, client.ReadOptions{})
 	sum := 0.0
 	for _, row := range got.GetRules() {
 		for _, b := range row.GetRule().GetBudgets() {

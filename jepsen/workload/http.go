@@ -38,11 +38,19 @@ func (w overHTTP) Name() string { return w.Workload.Name() + history.HTTPSuffix 
 
 // Run implements Workload.
 func (w overHTTP) Run(ctx context.Context, e Env) error {
-	e.web, _ = e.Cluster.(HTTPCluster)
-	if e.web == nil {
-		return errors.New("this driver's nodes do not serve HTTP")
+	e, err := e.withHTTP()
+	if err != nil {
+		return err
 	}
 	return w.Workload.Run(ctx, e)
+}
+
+func (e Env) withHTTP() (Env, error) {
+	e.web, _ = e.Cluster.(HTTPCluster)
+	if e.web == nil {
+		return e, errors.New("this driver's nodes do not serve HTTP")
+	}
+	return e, nil
 }
 
 // callID is the context key of the recorded operation that a request belongs to.
@@ -114,7 +122,8 @@ type httpAnswer struct {
 	TTL                              int64 `json:"ttl_ms"`
 	ExpiresIn                        int64 `json:"expires_in_ms"`
 	Ended                            []leaseName
-	Claim                            *httpAnswer // the next item, if a completion has claimed one
+	Claim                            *httpAnswer  // the next item, if a completion has claimed one
+	Parts                            []partAnswer // of sync
 	Previous                         []struct {
 		EndedBy string `json:"ended_by"`
 	}
@@ -193,10 +202,13 @@ func (h *httpCaller) try(ctx context.Context, node int, r httpRequest) httpAnswe
 // hangUpOneIn says that one in so many first tries is cut short, so that answers are lost without a fault too.
 const hangUpOneIn = 8
 
+// nextKey is the idempotency key that the next call will use.
+func (h *httpCaller) nextKey() string { return fmt.Sprintf("%s%012x", h.keyPrefix, h.counter+1) }
+
 // call repeats a request under one idempotency key, from node to node, until it is answered or ctx ends.
 func (h *httpCaller) call(ctx context.Context, r httpRequest) httpAnswer {
+	r.key = h.nextKey()
 	h.counter++
-	r.key = fmt.Sprintf("%s%012x", h.keyPrefix, h.counter)
 	uncertain := false
 	for n := 0; ; n++ {
 		patience := time.Duration(2+n) * time.Second / 2

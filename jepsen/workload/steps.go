@@ -61,7 +61,9 @@ func (s steps) Run(ctx context.Context, e Env) error {
 	defer group.Wait()
 	working, workersDone := context.WithCancel(ctx)
 	defer workersDone()
-	group.Go(func() { run.retryEnded(working, ctx) })
+	group.Go(func() {
+		run.retryEnded(working, ctx, boardpb.ItemStatus_ITEM_STATUS_DONE, boardpb.ItemStatus_ITEM_STATUS_CANCELLED)
+	})
 	return e.claimants(ctx, s.Workers, func(load context.Context, c *claimant) {
 		w := &stepWorker{claimant: c, run: run}
 		// No lease expires in the grace period after an election. So a short run goes on after its load, until enough attempts
@@ -82,18 +84,21 @@ func (r *stepsRun) post(ctx context.Context, count int) error {
 		}
 		post.Items = append(post.Items, &boardpb.Item{Key: fmt.Sprint(prefix, i), Value: []byte("1")})
 	}
+	return r.steerUntilDone(ctx, history.Post, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: post}})
+}
+
+func (r *stepsRun) steerUntilDone(ctx context.Context, kind history.Kind, cmd *boardpb.Command) error {
 	for {
-		err := r.steer(ctx, history.Post, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: post}})
+		err := r.steer(ctx, kind, cmd)
 		if err == nil || !rest(ctx, time.Second) {
 			return err
 		}
 	}
 }
 
-// retryEnded retries the done and cancelled items until working ends, and forgets their steps every other time.
+// retryEnded retries the items with these statuses until working ends, and forgets their steps every other time.
 // A call in flight goes on until hard ends.
-func (r *stepsRun) retryEnded(working, hard context.Context) {
-	ended := []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_DONE, boardpb.ItemStatus_ITEM_STATUS_CANCELLED}
+func (r *stepsRun) retryEnded(working, hard context.Context, ended ...boardpb.ItemStatus) {
 	for forget := false; rest(working, stepsRetryEvery); forget = !forget {
 		retry := &boardpb.RetryItems{Items: &boardpb.Selection{Pattern: items, Statuses: ended}, ForgetSteps: forget}
 		_ = r.steer(hard, history.Retry, &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: retry}}) // the history has the outcome

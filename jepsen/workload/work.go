@@ -138,7 +138,7 @@ func (w Work) run(ctx context.Context, e Env, equip func(*process) (func(context
 	dismiss()
 	unwatch()
 	if group.Wait(); s.paying.Load() { // no report is under way now, so the sum must be exact
-		s.readBudget("poster", c)
+		s.readBudget("poster", c, paidItems)
 	}
 	return nil
 }

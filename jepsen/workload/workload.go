@@ -21,7 +21,7 @@ type Workload interface {
 	Run(ctx context.Context, e Env) error
 }
 
-// all lists the workloads in the order W1 to W19, and then those that also run over HTTP.
+// all lists the workloads in the order W1 to W19, and then those that run over HTTP.
 func all() []Workload {
 	return []Workload{
 		Register{Clients: 5, Keys: 3},
@@ -46,6 +46,7 @@ func all() []Workload {
 		overHTTP{Lease{}},
 		overHTTP{Work{Backlog: 1050, Steered: true}},
 		overHTTP{Retry{}},
+		workSync{Workers: 4},
 	}
 }
 

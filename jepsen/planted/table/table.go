@@ -35,7 +35,7 @@ type Mutant struct {
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
 	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(),
-		triggers(), steps(), landing(), largeValues(), waiting(), rework())
+		triggers(), steps(), landing(), largeValues(), waiting(), rework(), syncing())
 }
 
 // ByName finds one.
@@ -331,6 +331,20 @@ func rework() []Mutant {
 			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z5"), Driver: Sim},
 		{Name: "M79", What: "a question goes to whoever claims it by its key", Where: "fsm/board/lease.go",
 			Workloads: list("rework"), Nemeses: list("kill"), Fires: list("Z3"), Driver: Sim},
+	}
+}
+
+// syncing are the bugs of the route sync.
+func syncing() []Mutant {
+	return []Mutant{
+		{Name: "M80", What: "a late copy of a batch runs one by one", Where: "client/worker_batch_command.go",
+			Workloads: list("work-sync"), Nemeses: list("kill"), Fires: list("O2"), Driver: Sim},
+		{Name: "M81", What: "a step in a batch is stored without its counts", Where: "gateway/caller/report.go",
+			Workloads: list("work-sync"), Nemeses: list("kill"), Fires: list("O5"), Driver: Sim},
+		{Name: "M82", What: "the repeat of a batch is not told of its grants", Where: "gateway/lease/outcomes.go",
+			Workloads: list("work-sync"), Nemeses: list("kill"), Fires: list("O3"), Driver: Sim},
+		{Name: "M83", What: "a grant brings only the first of its steps", Where: "gateway/httpapi/sync_steps.go",
+			Workloads: list("work-sync"), Nemeses: list("kill"), Fires: list("O4"), Driver: Sim},
 	}
 }
 
