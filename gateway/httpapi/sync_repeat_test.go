@@ -64,7 +64,11 @@ func TestALateCopyOfAWaitForARetriedItemClaimsNoOthers(t *testing.T) {
 		s.send(leasePart(s.claimAll()[0], `"fail":{}`))
 		s.sent++
 		waiting, key := waitingBody(s.loops[0], 2), laneKey(s.sent)
-		s.send(leasePart(c.call(200, "POST /sync", waiting, key).text("parts.0.claims.0.lease"), completed))
+		c.call(200, "POST /sync", waiting, key).want(`{"parts":[{"claims":[{"attempt":2}]}]}`)
+		// After a retry, the item no longer shows which attempt that was.
+		c.cancelItem("claims/0")
+		c.call(200, "POST /items/retry", `{"key":"claims/0","status":"cancelled"}`)
+		s.send(leasePart(s.claimAll()[0], completed))
 		c.postNumbered(1, 2)
 
 		c.call(200, "POST /sync", waiting, key).want(`{"parts":[{"claims":null}]}`)

@@ -117,13 +117,11 @@ func (ls *Loops) AwaitBatch(ctx context.Context, who Caller, req Request, count 
 		return ls.runBatch(inprocess.Patient(ctx), rest, loop, nil, req.Steps("", count)[1:])
 	}
 	first, res, err := ls.acquire(ctx, waiter, req, nil)
-	runsAlone := req.RetriesAlone && client.AttemptOf(res) > 1
-	// The first item was taken from the caller before this retry. Its loop would still renew the others, so it must learn of them.
-	// Only an item that remembers the lost lease still tells whether it had to run alone.
-	lostFirst := res != nil && refusalOf(err).GetYourLease() != nil
-	mayHoldOthers := who.Loop != "" && count > 1 && !runsAlone
+	// A caller's own loop renews all that it holds. So a retry must learn of the other items, even if the first is lost by now.
+	retryNeedsRest := who.Key != "" && who.Loop != "" && count > 1
+	lostFirst := err != nil && res != nil
 	switch {
-	case lostFirst && mayHoldOthers:
+	case lostFirst && retryNeedsRest:
 		got, restErr := claimRest(who.Loop)
 		if restErr != nil || len(got.Grants) == 0 {
 			return Batch{}, cmp.Or(restErr, err)
@@ -135,7 +133,12 @@ func (ls *Loops) AwaitBatch(ctx context.Context, who Caller, req Request, count 
 		return Batch{Missing: res}, nil
 	case count == 1:
 		return Batch{Grants: first}, nil
-	case runsAlone:
+	case req.RetriesAlone && client.AttemptOf(first[0].Result) > 1:
+		if retryNeedsRest {
+			if err := useUpKey(ctx, rest, first[0].Handle); err != nil {
+				return Batch{}, err
+			}
+		}
 		return Batch{Grants: first, Missing: boardpb.RunsAlone(req.Next)}, nil
 	}
 	got, err := claimRest(first[0].Handle.Loop)
@@ -147,6 +150,16 @@ func (ls *Loops) AwaitBatch(ctx context.Context, who Caller, req Request, count 
 	}
 	got.Grants = append(first, got.Grants...)
 	return got, nil
+}
+
+// useUpKey renews a lease under the caller's idempotency key, so that the board refuses any other command with that key.
+// Once a lease has ended, its item may no longer show that it had to run alone, and a late copy would claim the rest for nobody.
+func useUpKey(ctx context.Context, who Caller, h Handle) error {
+	_, err := send(inprocess.Patient(ctx), who.board(), h.Loop, who.Key, heartbeat(h.Key, h.Generation, nil))
+	if err != nil && !final(err) {
+		return interruption("claim")
+	}
+	return nil
 }
 
 // FinishBatch ends leases in one commit, each with its own answer. If next.Next is set, that commit then claims up to

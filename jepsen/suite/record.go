@@ -7,6 +7,12 @@ import "raftboard/jepsen/report"
 func Record() []report.Found {
 	return []report.Found{
 		{
+			When: "2027-01-08", How: "work-sync × compaction, sim", Seed: 3, Commit: "59b51a0",
+			What:    "the late copy of a wait took its first item for a first attempt, and claimed two more that nobody heard of",
+			Fixed:   "A wait that gets a retried item uses up the key of its other claims, so a late copy claims nothing.",
+			Command: "go test ./gateway/httpapi -run TestALateCopyOfAWaitForARetriedItem",
+		},
+		{
 			When: "2026-12-30", How: "work × members, netns, on overloaded cores", Seed: 1, Commit: "26c777b",
 			What:    "several calls timed out at every live node, and the client then asked only a dead one for 13 s",
 			Fixed:   "While no node helps, a client asks a silent one again after 2 s, so a dead node does not get all its tries.",
