@@ -96,7 +96,8 @@ func (c *syncCheck) judgeRequest(call syncCall) {
 		}
 		done := slices.DeleteFunc(slices.Clone(records), func(r *history.Applied) bool { return !r.OK() || !carriesOut(r.Command, part) })
 		if acknowledged := outcome.Answer == "ok"; len(done) > 1 || acknowledged != (len(done) == 1) {
-			c.say(call, "O2", "%s of generation %d of %s was answered %s, and took effect %d times", part.Do, part.Generation, part.Key, outcome.Answer, len(done))
+			c.say(call, "O2", "%s of generation %d of %s was answered %s, and took effect %d times",
+				part.Do, part.Generation, part.Key, outcome.Answer, len(done))
 		}
 		if len(done) == 1 && part.Do == terms.DoSteps {
 			c.judgeCost(call, part, done[0])

@@ -119,10 +119,10 @@ func (l *syncLane) sendCopy(ctx context.Context, kind history.Kind, sender strin
 	l.record(ctx, kind, sender, r, func(ctx context.Context) httpAnswer { return l.web.try(ctx, node, r.httpRequest) })
 }
 
-func (l *syncLane) record(ctx context.Context, kind history.Kind, sender string, r syncRequest, send func(context.Context) httpAnswer) (a httpAnswer) {
+func (l *syncLane) record(ctx context.Context, kind history.Kind, sender string, r syncRequest, do func(context.Context) httpAnswer) (a httpAnswer) {
 	op := history.Op{Client: sender, Kind: kind, Args: r.args}
 	_, _ = l.web.env.call(ctx, op, func(ctx context.Context) (*boardpb.Result, error) { // a has the outcome
-		a = send(ctx)
+		a = do(ctx)
 		outcomes := make([]terms.SyncOutcome, len(a.Parts))
 		for i, p := range a.Parts {
 			outcomes[i] = terms.SyncOutcome{Answer: cmp.Or(p.Code, p.Outcome), Refusal: p.NoMore.Code}
