@@ -90,6 +90,8 @@ func TestAWorkerHearsOfItemsBelowItsPattern(t *testing.T) {
 		b.wantAdvice(waits, `GO_ON\njobs/r\* is one level and leaves out 1 nested item; jobs/r\*/\*\* matches them`)
 		waits.HadJob = true
 		b.wantAdvice(waits, "GO_ON")
+		// A worker that polls for the end of its items is spared the second walk. It hears of nested ones at its start or its end.
+		b.wantAdvice(idleIn(wirepb.AdviceQuery_LANGUAGE_GO, nil), "GO_ON")
 	})
 }
 

@@ -65,7 +65,7 @@ func (a adviser) idle(ctx context.Context) (*wirepb.AdviceAnswer, *boardpb.Resul
 		out.Verdict = verdictOn(out.Queue, a.LackingStore)
 	}
 	if out.Verdict == wirepb.Verdict_VERDICT_GO_ON {
-		out.Notices = a.whyItWaits(pattern)
+		out.Notices = a.whyItWaits(pattern, out.Queue.GetCounts())
 		return out, nil
 	}
 	// No worker waits for feeders, so they are counted only for its last words.

@@ -101,10 +101,11 @@ func (a adviser) nestedItems(pattern state.Pattern) *wirepb.Notice {
 	return minorIf(true, a.Notice(subjectPattern, advice.Rarely, wording))
 }
 
-// whyItWaits has the notices for an idle worker that goes on. It walks all keys of the pattern only until the worker's first job.
-func (a adviser) whyItWaits(pattern state.Pattern) []*wirepb.Notice {
+// whyItWaits has the notices for an idle worker that goes on. counts is nil unless the worker has until_empty.
+func (a adviser) whyItWaits(pattern state.Pattern, counts *boardpb.NamespaceCounts) []*wirepb.Notice {
 	notices := append(a.heldBack(), a.owedItems(pattern), a.heldByOthers(pattern))
-	if !a.HadJob {
+	// Finding nested items walks all keys of the pattern. That is too costly for a worker that polls twice a second while others work.
+	if !a.HadJob && !hasItems(counts) {
 		notices = append(notices, a.nestedItems(pattern))
 	}
 	return given(notices...)
@@ -176,12 +177,16 @@ func (a adviser) whatIsMissing(pattern state.Pattern, queue *wirepb.QueueAnswer)
 	return given(append(notices, a.noMatch(pattern, queue.Counts))...)
 }
 
+// hasItems takes counts in which Parked includes the cancelled items.
+func hasItems(c *boardpb.NamespaceCounts) bool {
+	return c.GetReady()+c.GetHeld()+c.GetDelayed()+c.GetBlocked()+c.GetParked()+c.GetDone() > 0
+}
+
 // noMatch keeps a mistyped pattern from looking like a finished queue.
 func (a adviser) noMatch(pattern state.Pattern, c *boardpb.NamespaceCounts) *wirepb.Notice {
-	hasItems := c.Ready+c.Held+c.Delayed+c.Blocked+c.Parked+c.Done > 0 // Parked includes the cancelled ones
 	// The queue may have had items that were purged since. The board knows only bounds on their number.
 	removedAtLeast, removedAtMost, _ := a.b.Removed(pattern)
-	if a.HadJob || hasItems || removedAtLeast > 0 {
+	if a.HadJob || hasItems(c) || removedAtLeast > 0 {
 		return nil
 	}
 	return minorIf(removedAtMost > 0, a.Notice("no_match", advice.Rarely,
