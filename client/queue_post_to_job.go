@@ -41,7 +41,11 @@ func (b *Board) findJob(ctx context.Context) (*steps.PostingJob, *Loop, error) {
 	}
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
 		counter := &item.lease.posts
-		return &steps.PostingJob{Lease: item.lease.For(), Call: counter.Call, Step: counter.StepOfChildren, TakeName: counter.TakeName}, item.lease.loop, nil
+		job := &steps.PostingJob{Lease: item.lease.For(), Call: counter.Call, Step: counter.StepOfChildren, TakeName: counter.TakeName}
+		if item.lease.hasJob.Load() { // outside a worker, each step is given its own context, which tells its posts
+			job.During = counter.During(ctx)
+		}
+		return job, item.lease.loop, nil
 	}
 	if ctx.Value(batchKey{}) != nil {
 		return nil, nil, refusePostTo("lease", inBatch, "pass lease.Context() of that item as the context")

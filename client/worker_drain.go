@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"raftboard/client/worker/steps"
 )
 
 // A worker drains when it has been told to stop: it claims nothing more, and lets its running jobs finish.
@@ -62,6 +64,7 @@ func (w *worker) callOne(ctx context.Context, lease *Lease) (Done, error) {
 	if done, found, err := w.keptResult(ctx, lease); found {
 		return done, err
 	}
+	defer steps.EnterJob(ctx)()
 	return w.fn(withViewer(ctx, lease), lease)
 }
 
@@ -82,6 +85,7 @@ func (w *worker) callBatch(ctx context.Context, leases []*Lease) ([]ItemResult, 
 	if len(fresh) == 0 {
 		return kept, nil
 	}
+	defer steps.EnterJob(ctx)()
 	results, err := w.batch.fn(withViewer(underLeases(ctx, fresh...), fresh[0]), fresh)
 	return append(slices.Clip(results), kept...), err
 }

@@ -3,6 +3,7 @@ package typed_test
 import (
 	"context"
 	"errors"
+	"runtime/pprof"
 	"slices"
 	"strings"
 	"sync"
@@ -133,5 +134,28 @@ func TestAGoroutineThatIsOlderThanAStepPostsBesideIt(t *testing.T) {
 		}
 		return 0, err
 	}), nil)
+	wantChildren(t, board, 1)
+}
+
+// A tracer replaces the profiler labels of a goroutine as pprof.Do does, and with them the sign of its step.
+func TestAPostWhoseStepIsUnknownIsNeverTakenForAnother(t *testing.T) {
+	t.Parallel()
+	board := boardtest.New(t)
+	wantError(t, typed.Post(t.Context(), board, "claims/parent", 0), nil)
+	var ofLastPost error
+	opts := typed.WorkOptions{Pattern: "claims/parent", UntilEmpty: true}
+	wantError(t, typed.Work(t.Context(), board, opts, func(ctx context.Context, job *typed.Job[int]) (int, error) {
+		post := func() (string, error) { return typed.PostTo(ctx, board, "claims/kids", "equal") }
+		_, err := typed.Step(ctx, job, "traced", func() (key string, err error) {
+			pprof.Do(ctx, pprof.Labels("span", "1"), func(context.Context) { key, err = inGoroutines(post) })
+			return key, err
+		})
+		if err != nil || job.Attempt == 1 {
+			return 0, errors.Join(err, errors.New("the first attempt fails"))
+		}
+		_, ofLastPost = post()
+		return 0, nil
+	}), nil)
+	wantWords(t, ofLastPost, "nothing was posted", "while the step traced ran")
 	wantChildren(t, board, 1)
 }

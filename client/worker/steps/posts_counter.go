@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"sync"
 
 	"raftboard/fsm/leaseinfo"
@@ -72,7 +73,11 @@ func (c *PostCounter) EnterStep(ctx context.Context, name string) (leave func())
 
 // Step is the name of the step in which the caller runs, or "".
 func (c *PostCounter) Step(ctx context.Context) string {
-	caller, named := callingGoroutine(), StepIn(ctx)
+	named := StepIn(ctx)
+	if !c.anyRuns() {
+		return named
+	}
+	caller := callingGoroutine()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if own := c.running[caller.id]; own != nil {
@@ -90,15 +95,43 @@ func (c *PostCounter) Step(ctx context.Context) string {
 	return named
 }
 
+// anyRuns spares most posts the stack trace that finds their step.
+func (c *PostCounter) anyRuns() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.running) > 0
+}
+
+// During gives [PostingJob.During] for a job that began with EnterJob. It names all running steps if nothing tells where the caller runs.
+func (c *PostCounter) During(ctx context.Context) (names []string) {
+	if StepIn(ctx) != "" || !c.anyRuns() {
+		return nil
+	}
+	caller := callingGoroutine()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	hasLabel := caller.label == noStep || c.labeled[caller.label] != nil
+	if hasLabel || c.running[caller.id] != nil {
+		return nil
+	}
+	for _, step := range c.running {
+		for ; step != nil; step = step.outer {
+			if !step.ended {
+				names = append(names, step.name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // StepOfChildren implements [PostingJob.Step]. When a job posts children, the board needs the step to know whether a later attempt will
 // repeat the post.
 // A step may hand work to a goroutine that it has not started. So while any step runs, a post outside a known step
 // gets leaseinfo.OwnCheckpoint, which says that later attempts may skip it.
 func (c *PostCounter) StepOfChildren(ctx context.Context) string {
 	step := c.Step(ctx)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if step == "" && len(c.running) > 0 {
+	if step == "" && c.anyRuns() {
 		return leaseinfo.OwnCheckpoint
 	}
 	return step

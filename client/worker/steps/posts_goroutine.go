@@ -8,7 +8,15 @@ import (
 )
 
 // stepLabel is the profiler label that marks the goroutines of a step. A label is all that a goroutine inherits from its creator.
-const stepLabel = "raftboard_step"
+// Its absence proves nothing: a tracer or pprof.Do replaces all labels, and GODEBUG=tracebacklabels=0 hides them. So a job's other
+// goroutines have it too, with the value noStep.
+const stepLabel, noStep = "raftboard_step", "none"
+
+// EnterJob marks the calling goroutine, and those that it starts from now on, as being outside all steps.
+func EnterJob(ctx context.Context) (leave func()) {
+	setLabel(ctx, noStep)
+	return func() { setLabel(ctx, "") }
+}
 
 type goroutine struct {
 	id    string
@@ -28,7 +36,8 @@ func callingGoroutine() goroutine {
 	return goroutine{id: strings.Fields(creator)[0], label: label}
 }
 
-// setLabel gives the calling goroutine the labels of ctx, and stepLabel unless its value is "".
+// setLabel gives the calling goroutine the labels of ctx, and stepLabel unless its value is "". As with pprof.Do, labels that ctx
+// lacks are dropped. No context gets stepLabel, so a goroutine that takes its labels from one cannot get the wrong step.
 func setLabel(ctx context.Context, value string) {
 	if value != "" {
 		ctx = pprof.WithLabels(ctx, pprof.Labels(stepLabel, value))

@@ -19,3 +19,24 @@ func TestAGoroutineFindsItsLabelAmongThoseOfTheUser(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestOnlyAGoroutineWithoutTheJobsLabelNamesTheRunningSteps(t *testing.T) {
+	for setting, want := range map[string]string{"tracebacklabels=1": "", "tracebacklabels=0": "inner outer"} {
+		t.Setenv("GODEBUG", setting)
+		var counter PostCounter
+		leaveJob := EnterJob(t.Context())
+		begin, during := make(chan struct{}), make(chan []string)
+		go func() {
+			<-begin
+			during <- counter.During(t.Context())
+		}()
+		leaveOuter, leaveInner := counter.EnterStep(t.Context(), "outer"), counter.EnterStep(t.Context(), "inner")
+		close(begin)
+		if got := strings.Join(<-during, " "); got != want {
+			t.Errorf("with %s: got %q, want %q", setting, got, want)
+		}
+		leaveInner()
+		leaveOuter()
+		leaveJob()
+	}
+}
