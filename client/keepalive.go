@@ -186,6 +186,10 @@ func (l *Loop) interval() time.Duration {
 	for lease := range l.leases {
 		interval = min(interval, lease.Duration()/3)
 	}
+	l.runningOn = slices.DeleteFunc(l.runningOn, func(lease *Lease) bool { return !lease.hasJob.Load() })
+	for _, lease := range l.runningOn {
+		interval = min(interval, lease.Duration()/3)
+	}
 	return max(interval, shortestInterval)
 }
 

@@ -30,7 +30,11 @@ func (l *Lease) KeepInDoubt() (stop func()) {
 
 // Expire ends the lease as if its deadline had passed without an answer from the board. Call it to give up on a lease that is in doubt.
 func (l *Lease) Expire() {
-	if l.lose(boardpb.EndedBy_ENDED_BY_EXPIRED, 0, true) && !l.hasJob.Load() {
+	switch {
+	case !l.lose(boardpb.EndedBy_ENDED_BY_EXPIRED, 0, true):
+	case l.hasJob.Load():
+		l.renewWhileJobRuns()
+	default:
 		l.loop.addLetGo(l.For()) // the work stops: should the lease still live, it is not renewed
 	}
 }

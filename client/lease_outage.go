@@ -26,6 +26,28 @@ func (l *Lease) endJob() {
 	}
 }
 
+// renewWhileJobRuns keeps the loop's keepalives as frequent as the lease needs them, once it is no longer among the loop's leases.
+func (l *Lease) renewWhileJobRuns() {
+	l.loop.mu.Lock()
+	defer l.loop.mu.Unlock()
+	l.loop.runningOn = append(l.loop.runningOn, l)
+}
+
+// freeOutages is how often outages may stop one item's job in one worker without using an attempt. A job can be their cause, for
+// example if it fills the link, and would then run again without end.
+const freeOutages = 3
+
+// forgivesOutage counts an outage that has stopped the job of an item.
+func (w *worker) forgivesOutage(key string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.outages == nil {
+		w.outages = map[string]int{}
+	}
+	w.outages[key]++
+	return w.outages[key] <= freeOutages
+}
+
 // FinishContext returns a context for handing in finished work, with writes that the board refuses once the lease is over. The
 // context ends with ctx, and when the lease is lost. But it does not end if the lease has only run out because no node answered,
 // even if ctx is the lease's own context. The client then renews the lease until the board refuses, or until the worker stops while

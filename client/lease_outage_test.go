@@ -90,3 +90,33 @@ func TestALeaseInDoubtIsNeverConfirmedOnceItHasASuccessor(t *testing.T) {
 		}
 	})
 }
+
+func TestAJobThatRunsOnKeepsALeaseThatIsShorterThanItsLoop(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 1, Loop: client.LoopOptions{TTL: 10 * time.Minute}}
+		b.wantError(b.work(opts, func(ctx context.Context, _ *client.Lease) (client.Done, error) {
+			downFor(40 * time.Second)(b)
+			<-ctx.Done()
+			time.Sleep(3 * time.Minute)
+			return client.Done{}, nil
+		}, "jobs/a 1 done"), nil)
+	})
+}
+
+func TestAJobThatAlwaysCausesAnOutageIsParked(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		const back = "jobs/a 1 given back"
+		_ = b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			if l.Generation() > 10 {
+				return client.Done{}, nil
+			}
+			downFor(40 * time.Second)(b)
+			<-ctx.Done()
+			return client.Done{}, ctx.Err()
+		}, back, back, back, "jobs/a 1 parked") // the worker ends as stuck
+	})
+}

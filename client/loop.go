@@ -44,6 +44,8 @@ type Loop struct {
 	ended   chan struct{}                  // closed once the loop is known to have ended
 	over    bool
 
+	runningOn []*Lease // have run out by this client's clock, but are renewed while their jobs run; guarded by mu
+
 	stepLedgers map[leaseID]*steps.Memory // of leases that another process holds; guarded by mu
 
 	turning   sync.Mutex

@@ -236,6 +236,7 @@ type worker struct {
 	quietUntil map[string]time.Time // by the subject of a notice
 
 	needStore map[string]error // by key, the refusals of the items that wait for a store; guarded by mu
+	outages   map[string]int   // by key, how often an outage has stopped the item's job; guarded by mu
 }
 
 // stop drains the worker. The first reason to stop decides what Work returns.

@@ -151,7 +151,7 @@ func (w *worker) endAfterError(lease *Lease, err error) Attempt {
 	case errors.Is(err, ErrStopWork):
 		return w.giveBack(lease, err)
 	// An outage has stopped the job, so the item is not to blame. If the board has ended the lease meanwhile, it refuses this.
-	case lease.expiredLocally() && !postpones:
+	case lease.expiredLocally() && !postpones && w.forgivesOutage(lease.Key()):
 		return w.giveBack(lease, err)
 	case errors.Is(context.Cause(lease.Context()), ErrLost) && !lease.expiredLocally():
 		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {

@@ -47,6 +47,7 @@ func (w *worker) attemptEnded(a Attempt) {
 	switch a.Outcome {
 	case AttemptDone:
 		w.progress.Done++
+		delete(w.outages, a.Key)
 	case AttemptFailed, AttemptParked:
 		w.progress.Failed++
 	case AttemptGivenBack:
