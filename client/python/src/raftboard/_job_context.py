@@ -77,8 +77,13 @@ def is_inside_step() -> bool:
 
 def place_in(hold: Hold) -> PlaceInJob:
     """Return where the caller runs in the job of this lease."""
-    steps = tuple(call.name.text for call in _open_calls() if hold.steps.owns(call))
-    return PlaceInJob(steps, *_graph_task([hold] if hold in holds_behind() else []))
+    return PlaceInJob(steps_around_caller(hold), *_graph_task([hold] if hold in holds_behind() else []))
+
+
+def steps_around_caller(hold: Hold) -> tuple[str, ...]:
+    if not enclosing_calls.get():
+        return ()
+    return tuple(call.name.text for call in _open_calls() if hold.steps.owns(call))
 
 
 def is_in_job(hold: Hold) -> bool:

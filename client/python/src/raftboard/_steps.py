@@ -26,7 +26,7 @@ from ._causes import StopWork
 from ._engine import PARTING_TIME, BlockingRunner, Runner, in_thread, log, now
 from ._errors import Error, LeaseLost
 from ._holding import Hold, send_patiently, send_with_counts
-from ._job_context import is_in_job, is_inside_step, place_in
+from ._job_context import is_in_job, is_inside_step, steps_around_caller
 from ._kept import KeptValue
 from ._locks import is_inside_lock
 from ._records import Object, decode, encode
@@ -179,7 +179,7 @@ class _Step:
         return value
 
     async def _call_function(self) -> Any:
-        self.call.inside, self.call.is_jobs_own = place_in(self.hold).steps, is_in_job(self.hold)
+        self.call.inside, self.call.is_jobs_own = steps_around_caller(self.hold), is_in_job(self.hold)
         self.call.started = True  # This comes early, so that a thread which closes the ledger now waits for the call.
         if self.hold.steps.fatal:
             raise self.hold.steps.fatal
@@ -272,9 +272,9 @@ class _Waiter(asyncio.Future[None]):
         super().__init__()
         self._task, self._ledger, self._call = task, ledger, call
         self._earlier_failures = ledger.failures
-        task.add_done_callback(self._wake)
+        task.add_done_callback(self.wake)
 
-    def _wake(self, _: object) -> None:
+    def wake(self, _: object = None) -> None:
         if not self.done():
             self.set_result(None)
 
@@ -301,17 +301,23 @@ async def in_own_task(work: Callable[[], Awaitable[Any]], ledger: StepLedger, ca
     """
 
     async def outcome() -> tuple[Any, BaseException | None]:
+        value = failure = None
         try:
-            return await work(), None
+            value = await work()
         # Errors are returned as values, because SystemExit or KeyboardInterrupt in a task would end the event loop.
         except (Exception, SystemExit, KeyboardInterrupt) as error:
             ledger.failures += 1
-            return None, error
+            failure = error
+        # The callback would take one more turn of the loop, so it serves only a task that is cancelled.
+        task.remove_done_callback(waiter.wake)
+        waiter.wake()
+        return value, failure
 
     context = copy_context()
     task = asyncio.create_task(outcome(), context=context)
+    waiter = _Waiter(task, ledger, call)
     try:
-        await _Waiter(task, ledger, call)
+        await waiter
     finally:
         if not task.done():
             call.orphan = task
