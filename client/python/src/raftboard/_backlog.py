@@ -170,7 +170,10 @@ def _ordered(items: Iterable[Item]) -> Iterable[Item]:
 
     places = {key: place for place, key in enumerate(listed)}
     placed: dict[str, None] = {}  # An ordered set: the keys and patterns in their final order.
-    for root in listed:
+    for root, item in listed.items():
+        if not (item.needs or item.after):
+            placed[root] = None
+            continue
         # This is a depth-first search without recursion, for which a chain may be too long. `path` is its stack, and
         # maps each name to its prerequisites that have yet to be visited.
         path = {root: earlier(root)}

@@ -124,9 +124,12 @@ class Claim:
                 if error.code != "limit_waits":
                     await self._close_loop()
             if self._worth_waiting:
-                await asyncio.sleep(min(backoff(failures), deadline - now()))
+                await asyncio.sleep(min(self._pause_after(failures), deadline - now()))
                 failures += 1
         await asyncio.gather(*(hold.start() for hold in self.holds))
+
+    def _pause_after(self, failures: int) -> float:
+        return backoff(failures)
 
     def _waits_on_after(self, error: Error) -> bool:
         return isinstance(error, LeaseLost) or error.code in ("limit_waits", "loop_ended")

@@ -4,10 +4,9 @@ A *slot* runs one job at a time, and holds its leases in a *loop*, which is a se
 """
 
 import asyncio
-import math
 from collections.abc import Callable
 
-from ._claiming import Claim
+from ._claiming import MAX_WAIT, Claim
 from ._engine import Coro, T, first, now
 from ._errors import Error, RateLimited, Unavailable, UnknownOutcome
 from ._holding import Hold, SharedRenewals
@@ -53,11 +52,16 @@ class SlotClaim(Claim):
         return not (self.holds or self.is_paused)
 
     async def wait(self) -> None:
-        """Wait until the slot has an item or is paused."""
-        await self._wait_and_start(math.inf)
+        """Wait for an item, at most for the time of one long request."""
+        await self._wait_and_start(now() + MAX_WAIT)
 
     async def pause(self) -> None:
-        await asyncio.sleep(min(self.answer["retry_after_ms"] / 1000, MAX_PASSED_OVER_PAUSE))
+        await asyncio.sleep(self._pause_after(0))
+
+    def _pause_after(self, failures: int) -> float:
+        if self.is_paused or self.answer.get("field") in PASSED_OVER:
+            return min(float(self.answer["retry_after_ms"]) / 1000, MAX_PASSED_OVER_PAUSE)
+        return super()._pause_after(failures)
 
     async def complete(self, hold: Hold, request: Request) -> None:
         """Send a completion, which may claim the next item. Never cancel it: `close` must learn what was granted."""
@@ -91,11 +95,6 @@ class SlotClaim(Claim):
         except UnknownOutcome:
             self._loop = self._slot_loop  # Closing the loop gives back what it may have been granted.
             raise
-
-    async def _wait(self, wait: float) -> None:
-        if self.answer.get("field") in PASSED_OVER:
-            await self.pause()
-        await super()._wait(wait)
 
     async def _request(self, request: Request) -> None:
         sent = now()
@@ -156,7 +155,7 @@ class IdleSlots:
                         await first(claim.wait(), self._until_stopped())
         finally:
             # A slot that leaves without an item wakes one too, because some idle slot must wait at the board.
-            if not self.waiting.locked():
+            if not self.waiting.locked() or self._stopping():
                 self._wake(WOKEN_BY_AN_ITEM if claim.holds else 1)
         if claim.is_paused:
             await first(claim.pause(), self._until_stopped())

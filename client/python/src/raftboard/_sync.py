@@ -149,6 +149,10 @@ class Sync:
                     raise doubt from None
                 request = replace(request, key=doubt.idempotency_key)
                 log.warning("the worker continues after an error: %s", error)
+            except Error as error:
+                if doubt and error.code in _MAY_BE_OF_ONE_PART:  # The parts must not go again under other keys.
+                    raise doubt from error
+                raise
             await asyncio.sleep(backoff(failures))
             failures += 1
 

@@ -517,21 +517,22 @@ class BaseWorker(ABC):
 
     async def _deliver(self, claim: SlotClaim, lease: AsyncLease, result: Any) -> None:
         """Complete the item with the job's result. If that cannot be stored, fail or postpone the attempt instead."""
+        hold = lease._held
         try:
-            if not lease._held.ended:
-                await self._complete(claim, lease._held, {"result": result})
+            if not hold.ended:
+                await self._complete(claim, hold, {"result": result})
         except (TypeError, ValueError, RecursionError, OSError) as error:  # The result is not JSON, or a file is unfit.
             await self._fail(lease, error)
         except LeaseLost:
-            if not lease._held.ended_elsewhere:
+            if not hold.ended_elsewhere:
                 raise
         except Error as error:
             if error.code == "limit_board_bytes" and self.options.until_empty:
                 raise
             if (delay := postponement(error)) is not None:
-                lease._held.remember_cause(error)
+                hold.remember_cause(error)
                 return await self._postpone(lease, delay, error)
-            if error is not lease._held.unfit_files and (is_transient(error) or error.code == "limit_board_bytes"):
+            if error is not hold.unfit_files and (is_transient(error) or error.code == "limit_board_bytes"):
                 raise
             await self._fail(lease, error)
 
