@@ -65,7 +65,7 @@ type Setback = {
   reason: string;
 };
 
-/** A slot runs one job at a time, and a worker has as many slots as its concurrency. */
+/** A slot runs one job or one batch at a time, and a worker has as many slots as its concurrency. */
 export type Slot = {
   number: number;
   /** How many items it claims at once. */
@@ -142,7 +142,7 @@ export class Attempt {
     readonly slot: Slot,
     private readonly options: WorkOptions,
     private readonly boardOf: BoardOf,
-    private readonly batch?: Batch,
+    readonly batch?: Batch,
   ) {
     this.#steps = new Steps(lease, journal, (reason) => this.#interrupt(reason));
     this.waits = new Waits({

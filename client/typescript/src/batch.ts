@@ -2,6 +2,7 @@
 import type { Attempt } from "./attempt.js";
 import { inAttempt } from "./context.js";
 import { isPermanent } from "./errors.js";
+import type { Lease } from "./lease.js";
 import type { Job } from "./types.js";
 
 const NAMED_KEYS = 5;
@@ -36,7 +37,15 @@ export class Batch {
   /** An attempt may end without its job, as when its files cannot be fetched. The others then run without it. */
   stopAwaiting(place: number): void {
     const wasLast = this.#awaited.delete(place) && !this.#awaited.size;
-    if (wasLast) void this.#run(this.#members.filter(Boolean));
+    if (!wasLast) return;
+    // A job may have been stopped while it waited for the files of the others.
+    const members = this.#members.filter(Boolean);
+    for (const { job, reject } of members) if (job.signal.aborted) reject(job.signal.reason);
+    void this.#run(members.filter(({ job }) => !job.signal.aborted));
+  }
+
+  has(lease: Lease): boolean {
+    return this.#members.some(({ attempt }) => attempt.lease === lease);
   }
 
   isShared(error: unknown): boolean {
@@ -59,9 +68,7 @@ export class Batch {
       const jobs = members.map(({ job }) => job);
       const results = checked(await inAttempt(first.attempt, this.fn, jobs), members.length);
       members.forEach(({ resolve, reject }, index) => {
-        const result = results[index];
-        if (result instanceof Error) reject(result);
-        else resolve(result);
+        Promise.resolve(results[index]).then((result) => (result instanceof Error ? reject(result) : resolve(result)), reject);
       });
     } catch (thrown) {
       const error = members.length > 1 ? this.#share(thrown, members) : thrown;

@@ -29,7 +29,7 @@ export class Claimer {
     private readonly beforeWait: () => Promise<void>,
   ) {}
 
-  /** Returns nothing if the slot was passed over. */
+  /** Returns nothing if the slot was passed over. It throws once the worker drains. */
   async acquire(slot: Slot): Promise<Granted | undefined> {
     let asked: Asked | undefined;
     try {

@@ -30,6 +30,12 @@ export async function inStep(lease: Lease, name: string, fn: (...args: never[]) 
   }
 }
 
+/** Whether the caller comes from the job of this attempt. All jobs of a batch run in the context of the first. */
+function comesFromJob(lease: Lease): boolean {
+  const attempt = currentAttempt.getStore();
+  return attempt?.batch?.has(lease) ?? attempt?.lease === lease;
+}
+
 /** Whether the caller comes from a step of this attempt, which may have ended. */
 export const comesFromStep = (lease: Lease): boolean => currentStep.getStore()?.lease === lease;
 
@@ -50,7 +56,7 @@ export async function stepOfPost(lease: Lease): Promise<string | undefined> {
   // A step that awaits this post cannot end before it. One that ends at once may only have passed its context to the next task.
   if (name && running.size > 1) await setImmediate();
   const isInStep = name && (enclosingStep(lease) || !running.size);
-  const isBesideSteps = currentAttempt.getStore()?.lease === lease && !currentStep.getStore();
+  const isBesideSteps = comesFromJob(lease) && !currentStep.getStore();
   if (isInStep || isBesideSteps) return name;
   const [other] = running;
   throw new Permanent(

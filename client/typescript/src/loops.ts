@@ -4,8 +4,9 @@ import type { Slot } from "./attempt.js";
 import { isTransient } from "./errors.js";
 import { Keeper } from "./keeper.js";
 import { BEST_EFFORT, type Call, randomName, type Session } from "./session.js";
+import { MAX_PARTS } from "./sync.js";
 import { now } from "./time.js";
-import type { WorkOptions } from "./types.js";
+import type { Answer, WorkOptions } from "./types.js";
 
 const PRESENCE_MS = 10_000; // How often the worker renews its own loop. The board ends a loop that is silent for three times as long.
 const SHORTEST_DEFAULT_TTL_MS = 10_000;
@@ -63,15 +64,21 @@ export class Loops {
     if (!loop) return;
     this.forget(owner);
     try {
-      for (const { lease } of (await this.session.send("GET", `loops/${loop}`, BEST_EFFORT)).claims) {
-        // This attempt has exceeded its time limit, and the board is about to fail it. A release would keep that failure from counting.
-        if (owner.overdue?.includes(lease)) return;
-        if (lease) await this.session.send("POST", `claims/${lease}/release`, { ...BEST_EFFORT, body: { refund: true } });
-      }
-      await this.session.send("DELETE", `loops/${loop}`, BEST_EFFORT);
+      const { claims } = await this.session.send("GET", `loops/${loop}`, BEST_EFFORT);
+      const leases: string[] = claims.flatMap(({ lease }: Answer) => lease || []);
+      // The board is about to fail an attempt that has exceeded its time limit. A release would keep that failure from counting.
+      const isOverdue = (lease: string) => owner.overdue?.includes(lease);
+      await this.#giveBack(leases.filter((lease) => !isOverdue(lease)));
+      if (!leases.some(isOverdue)) await this.session.send("DELETE", `loops/${loop}`, BEST_EFFORT);
     } catch (error) {
       if (isTransient(error)) this.session.warnSeldom("parting", `the worker could not sign off, so what it holds will expire: ${error}`);
     }
+  }
+
+  /** The refusal of one lease, as after a cancel, leaves the others released. */
+  async #giveBack(leases: string[]): Promise<void> {
+    const parts = leases.map((lease) => ({ lease, release: { refund: true } }));
+    while (parts.length) await this.session.send("POST", "sync", { ...BEST_EFFORT, body: { parts: parts.splice(0, MAX_PARTS) } });
   }
 
   /** The loop of a slot falls silent during a long job, or ends with it, so the worker renews one more loop for itself. */

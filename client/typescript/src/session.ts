@@ -32,6 +32,8 @@ const HIDES_EARLIER_TRIES = ["unauthenticated", "reset", "internal"];
 export interface Call extends RequestOptions {
   /** How long the node may hold the request. */
   waitMs?: number;
+  /** How long the node may be busy with the request. The first silence is still taken for a lost answer, which is far more common. */
+  busyMs?: number;
   timeoutMs?: number;
   /** Limits the first try to this time, and exempts the call from MAX_IN_FLIGHT, so that a burst of other calls cannot cost a lease. */
   urgentMs?: number;
@@ -88,6 +90,10 @@ class Tries {
   /** From this moment on, a call that still fails warns. */
   get quietUntil(): number {
     return this.began + this.#waitedMs + Math.min(this.timeoutMs, QUIET_MS);
+  }
+
+  get hasMetSilence(): boolean {
+    return this.#silences > 0;
   }
 
   /** Each silent try doubles the patience of the next. */
@@ -151,7 +157,12 @@ export class Session {
 
   /** Warns at most once a minute about one subject. */
   warnSeldom(subject: string, message: string): void {
-    if (now() - (this.#warnedAt.get(subject) ?? -Infinity) < 60_000) return;
+    // A subject may name a pattern, of which a program can use ever new ones. The oldest warning comes first.
+    for (const [earlier, at] of this.#warnedAt) {
+      if (now() - at < 60_000) break;
+      this.#warnedAt.delete(earlier);
+    }
+    if (this.#warnedAt.has(subject)) return;
     this.#warnedAt.set(subject, now());
     this.warn(message);
   }
@@ -214,7 +225,7 @@ export class Session {
 
   /** Tries the nodes in turn until one gives a final answer or the time is up. */
   async #tryNodes(method: string, path: string, call: Call & { body?: Uint8Array }, began: number, lane?: Lane): Promise<Answer> {
-    const { body, signal, timeoutMs = this.timeoutMs } = call;
+    const { body, signal, whileArriving, busyMs = 0, timeoutMs = this.timeoutMs } = call;
     const { endpoints } = this.#members;
     const onBoard = !path.startsWith("/");
     const target = this.#target(path, call);
@@ -232,7 +243,8 @@ export class Session {
       const patienceMs = tries.patienceMs(leftMs);
       const headers = this.#headers(call, onBoard, waitMs + patienceMs * LEADER_WAIT_SHARE);
       headers["raftboard-known-members"] = endpoint.membersVersion;
-      const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs, signal, whileArriving: call.whileArriving };
+      const heldMs = tries.hasMetSilence ? waitMs + busyMs : waitMs;
+      const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs: heldMs, signal, whileArriving };
 
       let cause: Error;
       try {

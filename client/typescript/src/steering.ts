@@ -22,7 +22,8 @@ export async function retry(client: Client, items: Items, options: RetryOptions)
   const { note, dependents, forgetSteps, outdated, fromStep } = options;
   if (fromStep === "") throw new TypeError("fromStep is empty: give the name of a step, or leave it out");
   // Without a status or one of these options, the route would only end delays.
-  const needsNoStatus = outdated || (options.status === null && (forgetSteps || fromStep));
+  const changesSteps = forgetSteps || fromStep;
+  const needsNoStatus = outdated || (options.status === null && changesSteps);
   const status = options.status ?? (needsNoStatus ? undefined : "parked");
   const body = { note, dependents, forget_steps: forgetSteps, outdated: outdated || undefined, from_step: fromStep };
   return steer(client, "retry", items, { ...options, status }, body);

@@ -5,13 +5,18 @@ import { encode } from "./json.js";
 import { BEST_EFFORT, type Call, type Session } from "./session.js";
 import type { Answer } from "./types.js";
 
-const MAX_PARTS = 256;
+export const MAX_PARTS = 256;
 /** The board takes so many endings, steps and claimed items in one request. */
 const MAX_OPERATIONS = 512;
 /** In UTF-8, so many characters stay below the megabyte to which many proxies limit a request. A longer part goes alone. */
 const MAX_LENGTH = 300_000;
-/** A full request cannot gain by waiting, so several of them may be on their way. */
+/** A request holds back the next for at most this long, so that a large result or a slow hook does not stall the other jobs. */
+const HOLD_MS = 100;
 const MAX_IN_FLIGHT = 4;
+/** A node's hook may take this long for each part, and may get them one after the other. */
+const HOOK_MS = 1000;
+/** A node or a proxy refuses a whole request with these codes, although only one part, or their sum, may be the cause. */
+const CAUSED_BY_CONTENT = ["too_large", "bad_encoding"];
 
 /** The board grants an item with files only if the claim has the header raftboard-attachments, which promises to fetch them. */
 export const CLAIM_HEADERS = { "raftboard-attachments": "true", "raftboard-lean-grants": "true" };
@@ -21,6 +26,8 @@ type Part = {
   operations: number;
   /** The loop for which the part claims items, if it does. */
   loop: string | undefined;
+  /** It is an ending or a step, as opposed to a report or the claim of an idle slot. */
+  isWork: boolean;
   persists: () => boolean;
   resolve: (outcome: Answer) => void;
   reject: (error: unknown) => void;
@@ -40,6 +47,8 @@ export class Sync {
   readonly #ready: Part[] = [];
   #readyLength = 0;
   #inFlight = 0;
+  /** The requests for whose answers the ready parts wait. One without work is not among them, because a lone job would wait for it. */
+  readonly #holding = new Set<Part[]>();
   #isScheduled = false;
 
   constructor(
@@ -76,23 +85,29 @@ export class Sync {
   }
 
   #maySend(): boolean {
-    if (!this.#inFlight) return this.#ready.length > 0;
-    const isFull = this.#ready.length >= MAX_PARTS || this.#readyLength >= MAX_LENGTH;
-    return isFull && this.#inFlight < MAX_IN_FLIGHT;
+    if (!this.#ready.length || this.#inFlight === MAX_IN_FLIGHT) return false;
+    const isFull = this.#ready.length >= MAX_PARTS || this.#readyLength >= MAX_LENGTH; // It could not gain by waiting.
+    return isFull || !this.#holding.size;
   }
 
   readonly #flush = () => {
     this.#isScheduled = false;
-    while (this.#maySend()) {
-      const parts = this.#takeRequest();
-      const persists = () => parts.some((part) => part.persists());
-      this.#inFlight++;
-      void this.#exchange(parts, persists() ? { persists } : BEST_EFFORT).then(() => {
-        this.#inFlight--;
-        this.#schedule();
-      });
-    }
+    while (this.#maySend()) void this.#sendTogether(this.#takeRequest());
   };
+
+  async #sendTogether(parts: Part[]): Promise<void> {
+    const stopHolding = () => {
+      this.#holding.delete(parts);
+      this.#schedule();
+    };
+    this.#inFlight++;
+    if (parts.some((part) => part.isWork)) this.#holding.add(parts);
+    const timer = setTimeout(stopHolding, HOLD_MS);
+    await this.#exchange(parts, callFor(parts));
+    clearTimeout(timer);
+    this.#inFlight--;
+    stopHolding();
+  }
 
   #takeRequest(): Part[] {
     let count = 0;
@@ -124,8 +139,8 @@ export class Sync {
         else part.resolve(outcome);
       });
     } catch (error) {
-      const mayFitAlone = parts.length > 1 && hasCode(error, "too_large");
-      if (mayFitAlone) await Promise.all(parts.map((part) => this.#exchange([part], { persists: part.persists })));
+      const mayPassAlone = parts.length > 1 && hasCode(error, ...CAUSED_BY_CONTENT);
+      if (mayPassAlone) await Promise.all(parts.map((part) => this.#exchange([part], callFor([part]))));
       else for (const part of parts) part.reject(error);
     }
   }
@@ -136,6 +151,11 @@ export class Sync {
   }
 }
 
+function callFor(parts: Part[]): Call {
+  const persists = () => parts.some((part) => part.persists());
+  return persists() ? { persists, busyMs: HOOK_MS * parts.filter((part) => part.isWork).length } : BEST_EFFORT;
+}
+
 function partOf(
   part: Answer,
   persists: Part["persists"],
@@ -144,5 +164,6 @@ function partOf(
   reject: Part["reject"],
 ): Part {
   const claims = part.claim ?? 0;
-  return { text: encode(part, "body"), operations: 1 + claims, loop: claims ? loop : undefined, persists, resolve, reject };
+  const isWork = Boolean(part.lease) && !part.report;
+  return { text: encode(part, "body"), operations: 1 + claims, loop: claims ? loop : undefined, isWork, persists, resolve, reject };
 }

@@ -133,7 +133,8 @@ export class Worker implements Stoppable {
         failures = 0;
       } catch (error) {
         const loopEnded = hasCode(error, "loop_ended", "not_found") && error.details.loop;
-        const isTemporary = isTransient(error) || hasCode(error, "limit_leases", ...(this.options.untilEmpty ? [] : ["limit_board_bytes"]));
+        const waitsForRoom = hasCode(error, "limit_board_bytes") && !this.options.untilEmpty;
+        const isTemporary = isTransient(error) || hasCode(error, "limit_leases") || waitsForRoom;
         if (isTemporary) this.session.warnSeldom("claim", `the worker could not claim: ${error}`);
         else if (!loopEnded && !isLeaseLost(error)) this.#stop(error);
         await this.#loops.close(slot);

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, writeFileSync } from "node:fs";
 import { describe, test } from "node:test";
-import { type Job, Permanent, RetryAfter } from "raftboard";
-import { freshBoard, resultsOf, startNode, until } from "./nodes.js";
+import { connect, type Job, Permanent, RetryAfter } from "raftboard";
+import { freshBoard, resultsOf, startNode, startRelay, until } from "./nodes.js";
 
 const node = await startNode();
 const quickly = { size: 4, untilEmpty: true, handleSignals: false, retryAfterMs: 0 };
@@ -10,6 +11,15 @@ const inputsOf = (jobs: Job<number>[]) => jobs.map((job) => job.input);
 async function withItems(count: number) {
   const fresh = await freshBoard(node);
   await fresh.board.postAll(Array.from({ length: count }, (_, n) => ({ key: `claims/${n}`, value: n })));
+  return fresh;
+}
+
+/** Two items, of which only the second has a file. */
+async function withFile() {
+  const fresh = await withItems(1);
+  const path = `${mkdtempSync("files-")}/paper.txt`;
+  writeFileSync(path, "calm");
+  await fresh.board.post("claims/1", 1, { attachments: await fresh.board.upload(path) });
   return fresh;
 }
 
@@ -42,6 +52,58 @@ describe("workBatch", { concurrency: 4, timeout: 60_000 }, () => {
     const { details } = await board.workBatch("claims/*", infer, quickly).catch((error) => error);
     assert.deepEqual(details.summary, { done: 3, failed: 2, givenBack: 1, cancelled: 0, lost: 0 });
     assert.deepEqual(calls.slice(1).sort(), [[2], [3]]);
+  });
+
+  test("so does an error that a promise gives", async () => {
+    const { board } = await withItems(2);
+    const infer = (jobs: Job<number>[]) => jobs.map(async (job) => (job.input && job.attempt === 1 ? new Error("503") : "ok"));
+    assert.deepEqual(await board.workBatch("claims/*", infer, quickly), { done: 2, failed: 1, givenBack: 0, cancelled: 0, lost: 0 });
+  });
+
+  test("each job may post while its step runs", async () => {
+    const { board } = await withItems(2);
+    const infer = (jobs: Job[]) =>
+      jobs.map(async (job) => {
+        const { promise: posted, resolve } = Promise.withResolvers();
+        const { promise: begun, resolve: begin } = Promise.withResolvers<void>();
+        const step = job.step("slow", () => Promise.all([begin(), posted]).then(() => 1));
+        await begun.then(() => job.board.postTo("claims/children", job.input)).finally(() => resolve(0));
+        return step;
+      });
+    assert.equal((await board.workBatch("claims/*", infer, quickly)).done, 2);
+  });
+
+  test("each job has its own files", async () => {
+    const { board } = await withFile();
+    await board.workBatch("claims/*", (jobs) => jobs.map(({ inputDir }) => [jobs.length, inputDir ? readdirSync(inputDir) : []]), quickly);
+    assert.deepEqual(await board.result("claims/0"), [2, []]);
+    assert.deepEqual(await board.result("claims/1"), [2, ["paper.txt"]]);
+  });
+
+  test("a job that is stopped while the files of another arrive does not run", async (t) => {
+    const { options } = await withFile();
+    const relay = await startRelay(t, node, (route) => route === "download" && "hang");
+    const stop = new AbortController();
+    const calls: number[][] = [];
+    const infer = (jobs: Job<number>[]) => void calls.push(inputsOf(jobs));
+    const worker = await connect({ ...options, url: relay.url });
+    const working = worker.workBatch("claims/*", infer, { ...quickly, signal: stop.signal, drainTimeoutMs: 0 });
+    await until(() => relay.seen.download);
+    stop.abort();
+    assert.deepEqual([(await working).givenBack, calls], [2, []]);
+  });
+
+  test("a batch that arrives after the stop goes back in one request, and uses no attempts", async (t) => {
+    const { board, options } = await withItems(4);
+    const stop = new AbortController();
+    const relay = await startRelay(t, node, (route) => {
+      if (route === "claims") stop.abort();
+      return false;
+    });
+    await (await connect({ ...options, url: relay.url })).workBatch("claims/*", inputsOf, { ...quickly, signal: stop.signal });
+    assert.equal(relay.seen.release, 1);
+    await board.workBatch("claims/*", (jobs) => jobs.map((job) => job.attempt), quickly);
+    for (const { result } of await resultsOf(board)) assert.equal(result, 1);
   });
 
   test("a thrown error fails all with one warning, and parks only the item that causes it alone", async () => {

@@ -8,7 +8,8 @@ import { type Board, connect, type Job } from "raftboard";
 import { everySecondIsLost, freshBoard, resultsOf, startNode, startProgram, startRelay, stateOf, until } from "./nodes.js";
 
 const hooks = resolve(mkdtempSync("hooks-"));
-const hook = `#!/bin/sh\nwhile read -r l; do case $l in *rubbish*) echo '{"reject":"no"}';; *) echo '{}';; esac; done`;
+const hook = `#!/bin/sh
+while read -r l; do case $l in *rubbish*) echo '{"reject":"no"}';; *tricky*) sleep 0.3; echo '{}';; *) echo '{}';; esac; done`;
 writeFileSync(`${hooks}/before-write`, hook, { mode: 0o755 });
 const [node, hooked] = await Promise.all([startNode(), startNode("n0", [], `--hooks=${hooks}`)]);
 const once = { untilEmpty: true, handleSignals: false, maxAttempts: 1 };
@@ -71,6 +72,38 @@ describe("requests of a worker", { concurrency: 4, timeout: 60_000 }, () => {
     const job = (job: Job<number>) => together().then(() => ["rubbish", "x".repeat(5 << 20)][job.input] ?? job.input);
     const { details } = await board.work("claims/*", job, { ...once, concurrency: 6 }).catch((error) => error);
     assert.deepEqual([details.summary.done, details.parked.map(({ key }: Job) => key)], [4, ["claims/0", "claims/1"]]);
+  });
+
+  test("a request gets the time that a hook needs for its many results", async (t) => {
+    const slowHooked = await startNode("n0", [], `--hooks=${hooks}`);
+    const { board, options } = await freshBoard(slowHooked);
+    await post(board, 32);
+    const relay = await startRelay(t, slowHooked, () => false);
+    const together = meeting(32);
+    const job = () => together().then(() => "tricky");
+    assert.equal((await (await connect({ ...options, url: relay.url })).work("claims/*", job, { ...once, concurrency: 32 })).done, 32);
+    assert.ok(Number(relay.seen.complete) <= 2, `it took ${relay.seen.complete} tries`);
+  });
+
+  test("a result for which the node refuses the whole request fails alone", async () => {
+    const { board } = await freshBoard(node);
+    await post(board, 4);
+    const together = meeting(4);
+    const tooDeep = JSON.parse("[".repeat(200) + "]".repeat(200));
+    const job = (job: Job) => together().then(() => job.input || tooDeep);
+    const { details } = await board.work("claims/*", job, { ...once, concurrency: 4 }).catch((error) => error);
+    assert.deepEqual([details.summary?.done, details.parked?.map(({ key }: Job) => key)], [3, ["claims/0"]]);
+  });
+
+  test("a result does not wait for an earlier one that is slow to get through", async (t) => {
+    const { board, options } = await freshBoard(node);
+    await post(board, 2);
+    let isStuck = true;
+    const relay = await startRelay(t, node, (_, __, body) => isStuck && body.includes("the slow one") && "refuse");
+    const job = (job: Job) => (job.input ? until(() => relay.seen.complete) : "the slow one");
+    const working = (await connect({ ...options, url: relay.url })).work("claims/*", job, { ...once, concurrency: 2 });
+    await board.result("claims/1", { timeoutMs: 10_000 }).finally(() => (isStuck = false));
+    assert.equal((await working).done, 2);
   });
 
   test("a request that is too large for a proxy goes again part by part", async (t) => {
