@@ -2,6 +2,7 @@
 import type { Attempt } from "./attempt.js";
 import { inAttempt } from "./context.js";
 import { isPermanent } from "./errors.js";
+import { guidedBatch } from "./guesses.js";
 import type { Lease } from "./lease.js";
 import type { Job } from "./types.js";
 
@@ -65,7 +66,7 @@ export class Batch {
     const [first] = members;
     if (!first) return;
     try {
-      const jobs = members.map(({ job }) => job);
+      const jobs = guidedBatch(members.map(({ job }) => job));
       const results = checked(await inAttempt(first.attempt, this.fn, jobs), members.length);
       members.forEach(({ resolve, reject }, index) => {
         Promise.resolve(results[index]).then((result) => (result instanceof Error ? reject(result) : resolve(result)), reject);

@@ -36,6 +36,14 @@ function refuse(advice: string): never {
   throw new TypeError(advice);
 }
 
+/** Stops a function that takes its batch for one job. It could return nothing, and so complete every item without a result. */
+export function guidedBatch(jobs: Job<never>[]): Job<never>[] {
+  for (const name of ["key", "input", "inputDir", "outputDir", "signal", "step", "board"]) {
+    withTrap(jobs, name, () => refuse(`the function of workBatch gets an array of jobs: write jobs.map((job) => job.${name})`));
+  }
+  return jobs;
+}
+
 export function guidedEntry<T>(entry: Entry<T>): Entry<T> {
   const advice = `get returns an entry with the value and its version: write \`(await board.get("${entry.key}"))?.value\``;
   return refusing(entry, [Symbol.toPrimitive], advice);

@@ -16,7 +16,7 @@ const MAX_IN_FLIGHT = 4;
 /** A node's hook may take this long for each part, and may get them one after the other. */
 const HOOK_MS = 1000;
 /** A node or a proxy refuses a whole request with these codes, although only one part, or their sum, may be the cause. */
-const CAUSED_BY_CONTENT = ["too_large", "bad_encoding"];
+const CAUSED_BY_CONTENT = ["too_large", "bad_encoding", "bad_request"];
 
 /** The board grants an item with files only if the claim has the header raftboard-attachments, which promises to fetch them. */
 export const CLAIM_HEADERS = { "raftboard-attachments": "true", "raftboard-lean-grants": "true" };

@@ -128,6 +128,13 @@ describe("workBatch", { concurrency: 4, timeout: 60_000 }, () => {
     assert.match(warnings.join(), /got 2 jobs and returned 1 results/);
   });
 
+  test("a function that takes the batch for one job completes nothing", async () => {
+    const { board, warnings } = await withItems(2);
+    const single = (job: unknown) => (job as Job).input;
+    await assert.rejects(board.workBatch("claims/*", single, { ...quickly, maxAttempts: 1 }), { code: "stuck" });
+    assert.match(warnings.join(), /an array of jobs: write jobs.map\(\(job\) => job.input\)/);
+  });
+
   test("a cancel stops one job, and the others finish", async () => {
     const { board } = await withItems(2);
     const infer = async (jobs: Job[]) => {
