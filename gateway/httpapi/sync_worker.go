@@ -95,7 +95,7 @@ func (q *request) adviseWorker(w *workerState) (o jsonform.Object, notices []not
 // syncLevel is the feature level from which a batch takes the steps of jobs.
 const syncLevel = 7
 
-// checkLevelForSync refuses a worker before it claims. Otherwise the cluster would refuse only its steps, when they are paid for.
+// checkLevelForSync refuses a worker before it claims. Below that level, a request with steps would take a commit for each part.
 func (q *request) checkLevelForSync() error {
 	boards, err := q.caller.Client.Boards(q.ctx)
 	if level := boards.GetCluster().GetLevel(); err == nil && level < syncLevel {

@@ -54,7 +54,9 @@ func (ls *Loops) acceptAll(ctx context.Context, who Caller, loop string, ops []*
 	var unfinished []int // the outcomes that need another call to the board
 	for i, res := range results {
 		if res.Code != boardpb.Code_CODE_UNSPECIFIED {
-			if err := (&client.Error{Result: res}); transient(err) || res.Code == boardpb.Code_CODE_INTERNAL {
+			// A fault of the state machine has a rev, and is final. As a refusal of the whole, it would hold up every other part for ever.
+			isFaultOfNode := res.Code == boardpb.Code_CODE_INTERNAL && res.Rev == 0
+			if err := (&client.Error{Result: res}); transient(err) || isFaultOfNode {
 				return nil, err
 			}
 		}
