@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/testing/planted"
 )
 
@@ -37,41 +38,104 @@ func checkBatchSize(n int) error {
 // The steps take one commit if they fit into one command. If the board refuses that as a whole, they go one by one.
 // A retry under the same WithIdempotencyKey gets the same answers.
 func (b *Board) DoBatch(ctx context.Context, loop string, steps []*boardpb.WorkStep) []*boardpb.Result {
+	return batchRun{b: b, loop: loop}.run(ctx, steps)
+}
+
+// DoForLoops is DoBatch for steps that each name their loop. If they have to go one by one, only those of the same loop keep their
+// order. The loops then go side by side, so that a hook which is slow, or rejects one step, costs the others little time.
+func (b *Board) DoForLoops(ctx context.Context, steps []*boardpb.WorkStep) []*boardpb.Result {
+	return batchRun{b: b, loopsAreIndependent: true}.run(ctx, steps)
+}
+
+type batchRun struct {
+	b                   *Board
+	loop                string // of the steps that name none
+	loopsAreIndependent bool
+}
+
+func (r batchRun) run(ctx context.Context, steps []*boardpb.WorkStep) []*boardpb.Result {
 	keys := keysFrom(ctx)
 	results := make([]*boardpb.Result, 0, len(steps))
 	for len(results) < len(steps) {
-		part := b.doPart(ctx, keys, loop, firstPart(steps[len(results):]))
+		part := r.doPart(ctx, keys, firstPart(steps[len(results):]))
 		results = append(results, part...)
-		if rest := unsent(part[len(part)-1]); rest != nil {
-			for len(results) < len(steps) {
-				results = append(results, proto.CloneOf(rest))
+		for _, res := range part {
+			if rest := unsent(res); rest != nil {
+				return fillWith(results, rest, len(steps))
 			}
 		}
 	}
 	return results
 }
 
-// doPart sends steps that fit into one command. It returns fewer results than steps if it had to leave the rest unsent.
-func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps []*boardpb.WorkStep) (results []*boardpb.Result) {
-	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-		cmd.Loop = cmp.Or(cmd.Loop, loop)
-		return b.submitKeyed(ctx, cmd)
+// fillWith adds copies of res until there are n results.
+func fillWith(results []*boardpb.Result, res *boardpb.Result, n int) []*boardpb.Result {
+	for len(results) < n {
+		results = append(results, proto.CloneOf(res))
 	}
-	ans, err := b.sendBatch(keys.next(ctx), steps, send)
-	// metRetry says that a claim which was sent alone has got an item that is past its first attempt.
-	metRetry := false
+	return results
+}
+
+func (r batchRun) send(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+	cmd.Loop = cmp.Or(cmd.Loop, r.loop)
+	return r.b.submitKeyed(ctx, cmd)
+}
+
+// doPart sends steps that fit into one command.
+func (r batchRun) doPart(ctx context.Context, keys *keyChain, steps []*boardpb.WorkStep) []*boardpb.Result {
+	key := keys.key
+	ans, err := r.b.sendBatch(keys.next(ctx), steps, r.send)
 	// Each step alone would need a key too. If one got a key that has just become free, a retry could run it again with the batch.
-	oneByOne := errors.Is(err, errOneByOne) && !errors.Is(err, ErrLimitKeys)
+	mayGoAlone := errors.Is(err, errOneByOne) && !errors.Is(err, ErrLimitKeys)
+	switch {
+	case mayGoAlone && r.loopsAreIndependent:
+		return r.loopByLoop(ctx, key, steps)
+	case mayGoAlone:
+		return r.oneByOne(ctx, keys, steps)
+	case err != nil:
+		return fillWith(nil, resultOf(err), len(steps))
+	}
+	results := ans.result.Results
+	// The answer to the batch lists the leases that the loop has lost. The first step's Result passes that on.
+	results[0].Ended = append(results[0].Ended, ans.result.Ended...)
+	return results
+}
+
+// loopByLoop is oneByOne for each loop, and runs those side by side. key is that of the refused batch.
+func (r batchRun) loopByLoop(ctx context.Context, key string, steps []*boardpb.WorkStep) []*boardpb.Result {
+	var loops []string
+	places := map[string][]int{} // of each loop's steps
+	for i, step := range steps {
+		if places[step.Loop] == nil {
+			loops = append(loops, step.Loop)
+		}
+		places[step.Loop] = append(places[step.Loop], i)
+	}
+	results := make([]*boardpb.Result, len(steps))
+	const atOnce = 32 // enough to keep the hooks busy, and to share commits
+	_ = concurrent.Each(len(loops), atOnce, func(n int) error {
+		var own []*boardpb.WorkStep
+		for _, i := range places[loops[n]] {
+			own = append(own, steps[i])
+		}
+		// The keys follow from the loop's number and not its id, so that ever new loops take no new lanes.
+		keys := &keyChain{keynames.BranchSubkey(key, fmt.Sprint("loop ", n))}
+		for j, res := range r.oneByOne(ctx, keys, own) {
+			results[places[loops[n]][j]] = res
+		}
+		return nil
+	})
+	return results
+}
+
+// oneByOne sends each step as a command of its own, after the one before it.
+func (r batchRun) oneByOne(ctx context.Context, keys *keyChain, steps []*boardpb.WorkStep) (results []*boardpb.Result) {
+	metRetry := false // a claim has got an item that is past its first attempt
 	for i, step := range steps {
 		switch {
-		case err == nil:
-			results = append(results, ans.step(i).result)
-		// The batch has failed as a whole. In the cases below, the steps go one by one instead.
-		case !oneByOne:
-			results = append(results, resultOf(err))
 		// The previous step got an answer after which nothing more may be sent.
 		case i > 0 && unsent(results[i-1]) != nil:
-			return results
+			return fillWith(results, unsent(results[i-1]), len(steps))
 		// A retried item must run alone, so a claim that would join it is refused, as the board does within a batch.
 		case metRetry && step.GetJoins() && step.GetClaimNext() != nil:
 			results = append(results, boardpb.RunsAlone(step.GetClaimNext().Pattern))
@@ -82,7 +146,7 @@ func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps [
 			same.Ended = nil
 			results = append(results, same)
 		default:
-			one, err := send(keys.next(ctx), commandOf(step))
+			one, err := r.send(keys.next(ctx), commandOf(step))
 			if err != nil {
 				one.result = resultOf(err)
 			}
@@ -91,10 +155,6 @@ func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps [
 				metRetry = true
 			}
 		}
-	}
-	if err == nil {
-		// The answer to the batch lists the leases that the loop has lost. The first step's Result passes that on.
-		results[0].Ended = append(results[0].Ended, ans.result.Ended...)
 	}
 	return results
 }

@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -213,5 +214,36 @@ func TestSyncTellsAWorkerHowToStartAndWhenToEnd(t *testing.T) {
 		ask("idle").want(`{"verdict":"stuck","queue":{"counts":{"parked":1}},"stuck":{"hint":"~claims/0"}}`)
 		c.call(200, "POST /items/cancel", `{"key":"claims/0"}`)
 		ask("idle").want(`{"verdict":"done"}`)
+	})
+}
+
+func TestASlowHookJudgesThePartsOfDifferentSlotsSideBySide(t *testing.T) {
+	t.Parallel()
+	const slots, eachPart = 16, 300 * time.Millisecond
+	hook := func(_ context.Context, e *transport.Exchange) (string, error) {
+		if e.Operation != "complete" {
+			return "", nil
+		}
+		time.Sleep(eachPart)
+		if slices.Contains(e.Texts, transport.Text{At: "result", Text: "hunter2"}) {
+			return "this looks like a password", nil
+		}
+		return "", nil
+	}
+	hooked := clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.Hooks.BeforeWrite = hook }}
+	runCluster(t, hooked, func(t *testing.T, c *session) {
+		c.postNumbered(0, slots)
+		s := newSyncer(c, slots)
+		held := s.claimAll()
+		parts := []string{leasePart(held[0], `"complete":{"result":"hunter2"}`)}
+		for _, lease := range held[1:] {
+			parts = append(parts, leasePart(lease, completed))
+		}
+		began := time.Now()
+		s.send(parts...)
+		if took := time.Since(began); took > 3*eachPart { // on virtual time: once for the batch, and once for each part alone
+			t.Errorf("%d parts took %v", slots, took)
+		}
+		c.call(200, "GET /queue?pattern=claims/*", "").want(`{"counts":{"done":15,"held":1}}`)
 	})
 }

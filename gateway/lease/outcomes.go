@@ -23,7 +23,7 @@ type Outcome struct {
 // loop. who.Key must be set, because after an error the caller repeats the call under that key, and so learns what it was granted.
 func (ls *Loops) RunAll(ctx context.Context, who Caller, ops []*boardpb.WorkStep) ([]Outcome, error) {
 	who.Bound = who.board()
-	results := who.Bound.DoBatch(client.WithIdempotencyKey(ctx, who.Key), "", ops)
+	results := who.Bound.DoForLoops(client.WithIdempotencyKey(ctx, who.Key), ops)
 	if i := slices.IndexFunc(results, concernsRequest); i >= 0 {
 		if results[i].Code == boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS && anyMayHaveRun(results) {
 			return nil, interruption("batch")
