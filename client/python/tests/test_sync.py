@@ -4,9 +4,11 @@ import asyncio
 import json
 import math
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import Cluster
+from test_attempts import eventually
 
 import raftboard
 from raftboard import Item, WorkSummary, _step_ledger, _sync
@@ -125,18 +127,21 @@ def test_a_job_that_resumes_gets_its_steps_with_its_item(board, relay, monkeypat
 
 
 def test_one_idle_slot_waits_at_the_board_and_wakes_the_others(board, relay):
-    def post_to_idle_worker():
-        relay.await_request(b'"wait_ms"')
-        board.post_all(Item(f"claims/{n}", n) for n in range(SLOTS))
+    def count(text):
+        return sum(request.count(text) for request in relay.requests.queue.copy())
 
     def job(lease):
         all_run.wait(60)
         stop.set()
 
     all_run, stop = threading.Barrier(SLOTS), threading.Event()
-    threading.Thread(target=post_to_idle_worker).start()
-    assert relay.board.work("claims/*", job, concurrency=SLOTS, stop=stop) == WorkSummary(done=SLOTS)
-    assert sum(b'"wait_ms"' in request for request in sync_requests(relay)) < SLOTS // 2
+    board.open_queue("claims/*")
+    with ThreadPoolExecutor() as pool:
+        worker = pool.submit(relay.board.work, "claims/*", job, concurrency=SLOTS, stop=stop, until_empty=True)
+        eventually(lambda: count(b'"claim":') > SLOTS and count(b'"asks":"idle"') > 1)
+        waits = count(b'"wait_ms"')
+        board.post_all(Item(f"claims/{n}", n) for n in range(SLOTS))
+    assert (waits, worker.result()) == (1, WorkSummary(done=SLOTS))
 
 
 def test_leases_outlive_the_download_of_their_inputs(board, relay):

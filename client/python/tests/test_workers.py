@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 from systems import needs_program, needs_sigterm, send_signal, status_after
+from test_attempts import eventually
+from test_outages import processes
 
 import raftboard
 from raftboard import Item, Stuck, WorkSummary
@@ -171,6 +173,8 @@ def job(lease):
 board.work("claims/*", job)
 """
     program = start_draining(script, signal.SIGINT)
+    # Python can miss a signal that comes while it returns from the first handler to the socket.
+    eventually(lambda: any(row.get("draining") for row in processes(board)))
     send_signal(program, signal.SIGINT)
     with board.claim("claims/a", wait=30) as lease:
         assert lease and lease.attempt == 1
