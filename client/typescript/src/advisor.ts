@@ -1,5 +1,6 @@
 // Asks the board what the workers of all languages leave to it: what their claims say, when a queue has ended, and what to tell the user.
 import { failure, type RaftboardError } from "./errors.js";
+import { encode } from "./json.js";
 import type { Call, Session } from "./session.js";
 import { CLAIM_HEADERS } from "./sync.js";
 import { now } from "./time.js";
@@ -9,8 +10,9 @@ import type { Answer, WorkOptions } from "./types.js";
 export type End = { stuck?: RaftboardError };
 
 export class Advisor {
-  /** The members of each request of sync: the terms of its claims, and the worker's description. */
-  members: Answer = {};
+  /** The members of each request of sync: the terms of its claims, and the worker's description. They are encoded once. */
+  members = "";
+  #worker: Answer = {};
   readonly #quietUntil = new Map<string, number>(); // By the subject of a notice.
   #hadJob = false;
   #idleSince = now();
@@ -35,7 +37,8 @@ export class Advisor {
     };
     const { pattern: next, max_attempts, ttl_ms } = await this.#ask({ ...worker, asks: "start" }, call);
     const terms = { next, max_attempts, ttl_ms: ttlMs ?? ttl_ms, time_limit_ms: timeLimitMs };
-    this.members = { ...terms, worker: { ...worker, pattern: next, max_attempts } };
+    this.#worker = { ...worker, pattern: next, max_attempts };
+    this.members = encode({ ...terms, worker: this.#worker }).slice(1, -1);
     return next;
   }
 
@@ -50,7 +53,7 @@ export class Advisor {
     if (this.#isAsking || now() < this.#askAgainAt) return undefined;
     this.#isAsking = true;
     const idleSince = this.#idleSince;
-    const worker = { ...this.members.worker, asks: "idle", had_job: this.#hadJob, idle_ms: Math.floor(now() - idleSince) };
+    const worker = { ...this.#worker, asks: "idle", had_job: this.#hadJob, idle_ms: Math.floor(now() - idleSince) };
     const { verdict, ask_again_ms, stuck, queue } = await this.#ask(worker, call).finally(() => (this.#isAsking = false));
     if (verdict !== "go_on") return { stuck: stuck && failure("stuck", stuck.message, stuck.hint, queue) };
     const hasMissedJob = this.options.untilEmpty && idleSince !== this.#idleSince;

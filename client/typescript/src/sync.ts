@@ -35,8 +35,10 @@ type Part = {
 
 /** What a Sync needs of its worker. */
 export interface SyncHost {
-  /** The members that each request has beside its parts. */
-  members(): Answer;
+  /** The members that each request has beside its parts, as JSON without the braces. */
+  members(): string;
+  /** How many jobs run. */
+  running(): number;
   /** Gets each answer before the parts get their outcomes. */
   onAnswer(answer: Answer): void;
   /** Keeps the leases of these loops alive until the returned function is called. */
@@ -65,15 +67,16 @@ export class Sync {
       const queued = partOf(part, persists, loop, resolve, reject);
       this.#ready.push(queued);
       this.#readyLength += queued.text.length;
-      this.#schedule();
+      const isLastJob = part.complete && this.host.running() === 1;
+      if (isLastJob) this.#flush();
+      else this.#schedule();
     });
   }
 
   /** Sends a part in a request of its own, which waits for no other. */
   sendAlone(part: Answer, call: Call = BEST_EFFORT): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      const members = call.waitMs ? { wait_ms: call.waitMs } : undefined;
-      void this.#exchange([partOf(part, () => false, part.loop, resolve, reject)], call, members);
+      void this.#exchange([partOf(part, () => false, part.loop, resolve, reject)], call);
     });
   }
 
@@ -125,10 +128,10 @@ export class Sync {
   }
 
   /** Settles every part, and so never throws. */
-  async #exchange(parts: Part[], call: Call, more?: Answer): Promise<void> {
+  async #exchange(parts: Part[], call: Call): Promise<void> {
     try {
-      const members = encode({ ...this.host.members(), ...more, parts: [] }).slice(0, -2);
-      const body = Buffer.from(`${members}${parts.map((part) => part.text).join()}]}`);
+      const wait = call.waitMs ? `,"wait_ms":${call.waitMs}` : "";
+      const body = Buffer.from(`{${this.host.members()}${wait},"parts":[${parts.map((part) => part.text).join()}]}`);
       // On a slow link, the new leases could run out while their inputs arrive.
       const whileArriving = () => this.host.keepAlive(parts.flatMap((part) => part.loop ?? []));
       const answer = await this.session.send("POST", "sync", { ...call, body, headers: CLAIM_HEADERS, whileArriving });

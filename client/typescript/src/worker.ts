@@ -46,6 +46,7 @@ export class Worker implements Stoppable {
     this.#loops = new Loops(session, options, this.#draining);
     this.#sync = new Sync(session, {
       members: () => this.#advisor.members,
+      running: () => this.#running.size,
       onAnswer: (answer) => this.#advisor.tell(answer),
       keepAlive: (loops) => this.#loops.keepAlive(loops),
     });
