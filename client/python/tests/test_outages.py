@@ -6,17 +6,19 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from test_attempts import eventually, post
 
-from raftboard import Item, Stuck
-from raftboard._engine import log
+from raftboard import Item, RetryAfter, Stuck, WorkSummary
+from raftboard._engine import log, now
+
+TOO_MANY_REQUESTS = b"HTTP/1.1 429 X\r\nContent-Length: 0\r\n\r\n"
 
 
 @pytest.fixture(params=["single", "batch"])
 def work(request, board):
-    def run(job, **arguments):
+    def run(job, client=board, **arguments):
         arguments = {"until_empty": True, "max_attempts": 3, "retry_after": 0} | arguments
         if request.param == "single":
-            return board.work("claims/*", job, **arguments)
-        return board.work_batch("claims/*", lambda leases: [job(lease) for lease in leases], size=2, **arguments)
+            return client.work("claims/*", job, **arguments)
+        return client.work_batch("claims/*", lambda leases: [job(lease) for lease in leases], size=2, **arguments)
 
     return run
 
@@ -69,6 +71,58 @@ def test_a_job_that_never_works_parks_all_items(board, work):
     post(board, 30)
     with pytest.raises(Stuck, match="30 parked"):
         work(lambda _: 1 / 0, concurrency=4)
+
+
+def outlast_the_lease(lease):
+    """Let the lease run out only by the client's clock, as in an outage of the cluster."""
+    lease._held.expires = now()
+    assert lease.lost
+
+
+def test_outages_give_an_attempt_back_only_three_times(board, work):
+    def job(lease):
+        attempts.append(lease.attempt)
+        if len(attempts) > 6:
+            stop.set()
+        outlast_the_lease(lease)
+        lease.check()
+
+    attempts, stop = [], threading.Event()
+    post(board)
+    with pytest.raises(Stuck) as stuck:
+        work(job, max_attempts=2, stop=stop)
+    assert (attempts, stuck.value.summary) == ([1, 1, 1, 1, 2], WorkSummary(given_back=3, failed=2))
+
+
+def test_a_job_can_postpone_its_item_after_an_outage(board, work):
+    def job(lease):
+        stop.set()
+        outlast_the_lease(lease)
+        raise RetryAfter(3600)
+
+    stop = threading.Event()
+    post(board)
+    assert (work(job, stop=stop), board.counts("claims/*")["delayed"]) == (WorkSummary(postponed=1), 1)
+
+
+def test_a_failure_that_reaches_no_node_is_sent_again(board, relay, connect, work, monkeypatch):
+    def end_the_outage_once_it_is_noticed(record):
+        if "the worker continues" in record.getMessage():
+            relay.own_answers.clear()
+        return True
+
+    def job(lease):
+        runs.append(lease.attempt)
+        if len(runs) == 1:
+            relay.own_answers, relay.own_answers_for = [TOO_MANY_REQUESTS] * 1000, b'"fail":'
+        raise OSError("503")
+
+    runs = []
+    monkeypatch.setattr(log, "filters", [end_the_outage_once_it_is_noticed])
+    post(board)
+    with pytest.raises(Stuck):
+        work(job, connect(url=relay.url, timeout=1), max_attempts=1)
+    assert runs == [1]
 
 
 def test_a_worker_says_that_it_drains(board, work):

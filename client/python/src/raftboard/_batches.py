@@ -550,7 +550,7 @@ class BatchWorker(BaseWorker):
             if hold.ended or hold.is_stopped:
                 continue
             if lease.lost and isinstance(outcome, BaseException):
-                continue  # Only a result is still sent, because the board may take it after an outage.
+                continue  # It is ended on its own too, since an outage may excuse it.
             is_oversized = hold.oversized is not None and outcome is hold.oversized
             with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
                 park = self._is_last(lease) or hold.is_hopeless(outcome, shared) or is_oversized

@@ -298,6 +298,12 @@ class Hold:
         """
         return None if (loss := self.loss()) is self._expiry else loss
 
+    def check_may_end(self) -> None:
+        """Raise if the board would surely refuse an ending."""
+        self.gate.raise_if_suspended()
+        if loss := self.final_loss():
+            raise loss
+
     def halt(self) -> str:
         """Return "cancelled" or "time_limit" if that has ended the attempt."""
         return loss.cause if (loss := self.loss()) and loss.cause in HALTS else ""

@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, fields
+from functools import partial
 from itertools import chain, count
 from numbers import Real
 from typing import Any, Protocol, Self
@@ -25,6 +26,7 @@ from ._causes import (
     FILES_RETRY_AFTER,
     NoRoomOnDisk,
     StopWork,
+    describe,
     disk_limit_of,
     ends_worker,
     holds_up_files,
@@ -115,6 +117,8 @@ MAX_SLOTS = 65_536  # The board can tell only this many slots of a worker apart.
 # An item with files is postponed by this long while the cluster has no attachment store. That is long enough for the
 # other items to go first, and short enough not to hold up a worker that starts once there is a store.
 WITHOUT_STORE_DELAY = 10.0
+# So many outages may stop one item's job without using an attempt. The job may cause them, as by filling the link.
+FREE_OUTAGES = 3
 
 
 def is_transient(error: Error) -> bool:
@@ -182,6 +186,7 @@ class BaseWorker(ABC):
         self.signal_name = ""  # Of the signal that began the stop.
         self._lacking_store: dict[str, Object] = {}  # The items that `until_empty` has set aside, with the refusals.
         self._outage = Outage()
+        self._excused: dict[str, int] = {}  # How often each item was given back after an outage of the cluster.
         self._failures = FailureLog()
         self._files = WorkerFiles(FileCache(), self.options.until_empty, lambda: self._stopping)
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
@@ -408,6 +413,8 @@ class BaseWorker(ABC):
         hold.close()
         if hold.ended != "postponed":
             self._lacking_store.pop(hold.name, None)
+        if self._excused and hold.ended == "done":
+            self._excused.pop(hold.name, None)
         if hold.ended == "done" and hold.grant.get("previous"):
             hold.kept_output().remove()  # What an earlier attempt has kept is stored now, or outdated.
         if hold.attempt_log.keeps_output and _kept.is_full():
@@ -557,12 +564,25 @@ class BaseWorker(ABC):
             try:
                 return await run.run(run.errand(claim.complete(hold, request)))
             except Error as error:
-                full = error.code == "limit_board_bytes" and not self.options.until_empty
-                may_pass = is_transient(error) or full
-                if not may_pass or hold.final_loss() or self._stopping:
+                waits_for_room = error.code == "limit_board_bytes" and not self.options.until_empty
+                if not (is_transient(error) or waits_for_room) or self._gives_up_on(hold):
                     raise
                 await self._pause(error, failures)
                 failures += 1
+
+    def _gives_up_on(self, hold: Hold) -> bool:
+        return self._stopping or hold.final_loss() is not None
+
+    async def _end_patiently(self, hold: Hold, end: Callable[[], Awaitable[object]]) -> None:
+        """Keep trying while the lease lives, or an outage would decide whether the attempt counts."""
+        for failures in count():
+            try:
+                await end()
+                return
+            except Error as error:
+                if not is_transient(error) or self._gives_up_on(hold):
+                    raise
+                await self._pause(error, failures)
 
     def _tell_of_disk(self, lease: AsyncLease, cause: BaseException) -> None:
         if disk_limit_of(cause) and not self._told_of_disk:
@@ -580,23 +600,37 @@ class BaseWorker(ABC):
             delay = WITHOUT_STORE_DELAY
         elif holds_up_files(cause):
             delay = max(delay, self._outage.delay(lease._held, cause))
-        lease.check()
-        if not lease._held.ended:
-            await lease._finish(release_for(lease._held.attempt_log, cause, delay), "postponed")
+        hold = lease._held
+        hold.check_may_end()
+        if not hold.ended:
+            release = release_for(hold.attempt_log, cause, delay)
+            await self._end_patiently(hold, partial(lease._finish, release, "postponed"))
 
     async def _fail(self, lease: AsyncLease, error: BaseException, shared: bool = False) -> None:
-        """Fail the attempt.
+        """Fail the attempt, or give its item back if an outage has stopped the job.
 
         A `shared` error has ended a whole batch, so it does not show that this item is hopeless.
         """
-        lease.check()
-        if lease._held.ended and is_clean_exit(error):
+        hold = lease._held
+        hold.check_may_end()
+        if hold.ended and is_clean_exit(error):
+            return
+        if self._is_excused(hold, error):
+            await self._end_patiently(hold, partial(lease.release, refund=True))
+            self._excused[hold.name] = self._excused.get(hold.name, 0) + 1
+            log.warning("%s is given back, because its job ended after an outage: %s", hold.name, describe(error))
             return
         try:
-            if not lease._held.ended:
-                await self._send_failure(lease, error, shared)
+            if not hold.ended:
+                await self._end_patiently(hold, partial(self._send_failure, lease, error, shared))
         finally:
             self._log_failure(lease, error)
+
+    def _is_excused(self, hold: Hold, error: BaseException) -> bool:
+        """Whether the lease has run out by this client's clock, and that may be why the job has failed."""
+        if not hold.loss() or hold.kind_of(error) or hold.is_unfit(error):
+            return False
+        return self._excused.get(hold.name, 0) < FREE_OUTAGES
 
     async def _send_failure(self, lease: AsyncLease, error: BaseException, shared: bool) -> None:
         oversized = error is lease._held.oversized  # Another attempt would compute the same result.
