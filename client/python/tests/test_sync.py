@@ -8,10 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import Cluster
+from systems import needs_shell
 from test_attempts import eventually
 
 import raftboard
-from raftboard import Item, WorkSummary, _step_ledger, _sync
+from raftboard import Item, WorkSummary, _holding, _step_ledger, _sync
 
 SLOTS = 8
 
@@ -173,3 +174,57 @@ def test_a_worker_stops_before_it_claims_below_level_7(binary, tmp_path):
             board.work("claims/*", str, until_empty=True)
         with board.claim("claims/a") as lease:
             assert lease.attempt == 1
+
+
+SLOW_HOOK = """#!/bin/sh
+while read -r line; do
+  case $line in *'"operation":"complete"'*) sleep 0.3 ;; esac
+  echo '{}'
+done
+"""
+
+
+@needs_shell
+def test_a_request_gets_the_time_that_a_hook_needs_for_its_parts(binary, tmp_path):
+    def job(leases):
+        limit.start()
+        return [lease.input for lease in leases]
+
+    (tmp_path / "before-write").write_text(SLOW_HOOK)
+    (tmp_path / "before-write").chmod(0o700)
+    limit = threading.Timer(20, (stop := threading.Event()).set)
+    with Cluster(binary, tmp_path, size=1, secure=False, flags=("--hooks=.",)) as node, node.operator() as board:
+        board.post_all(Item(f"claims/{n}", n) for n in range(16))
+        with raftboard.connect(node.urls, name="alice", timeout=1) as hasty:
+            summary = hasty.work_batch("claims/*", job, size=16, until_empty=True, stop=stop)
+    limit.cancel()
+    assert (summary, stop.is_set()) == (WorkSummary(done=16), False)
+
+
+def test_a_result_that_is_nested_too_deeply_parks_only_its_item(board, work_in_step):
+    async def job(lease):
+        return json.loads("[" * 600 + "]" * 600) if lease.input == 0 else lease.input
+
+    with pytest.raises(raftboard.Stuck) as stuck:
+        work_in_step(job)
+    assert stuck.value.summary == WorkSummary(done=SLOTS - 1, failed=1)
+
+
+def test_a_lease_that_came_late_is_renewed_while_the_event_loop_is_blocked(board, options, relay, monkeypatch):
+    async def job(lease):
+        loops.append(asyncio.get_running_loop())
+
+    def block_from_first_completion_until_renewal(request):
+        if b'"complete":' in request and not seen:
+            loops[0].call_soon_threadsafe(lambda: seen.append(renewed.wait(10)))
+            monkeypatch.setattr(_holding.Hold, "needs_renewal", True)
+        if b"/heartbeat " in request:
+            renewed.set()
+        return True
+
+    loops, seen, renewed = [], [], threading.Event()
+    relay.on_answer = block_from_first_completion_until_renewal
+    board.post_all(Item(f"claims/{n}", n) for n in range(2))
+    client = raftboard.connect_async(**options | {"url": relay.url})
+    assert asyncio.run(client.work("claims/*", job, until_empty=True)) == WorkSummary(done=2)
+    assert seen == [True]

@@ -19,6 +19,7 @@ class Request:
     body: bytes = b""
     query: Object = field(default_factory=dict)
     wait: float = 0  # How long the node may hold the request.
+    busy: float = 0  # How long a node that is alive may need for it. Only a repeat is given that time.
     key: str | None = None  # The idempotency key. None lets the session choose one, and "" sends none.
     as_agent: bool = False  # It acts as the session's agent.
     job_agent: str = ""  # The name of a job that acts in place of the session's agent.

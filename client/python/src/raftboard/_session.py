@@ -446,11 +446,14 @@ class Call:
         leader_wait = min(request.wait + patience * 0.6, 24 * 3600)
         self.headers["Raftboard-Leader-Wait-Ms"] = str(round(leader_wait * 1000))
         self.headers["Raftboard-Known-Members"] = node.members_version
+        # The first silence is taken for a lost answer, which is far more common than a busy node.
+        is_repeat = self.unanswered or request.key
+        held = request.wait + (request.busy if is_repeat else 0)
         self.unanswered += 1  # This is taken back below, once the outcome of the try is known.
         sent = now()
         try:
             exchange = node.exchange(connection, request.method, self.target, self.headers | credentials, request.body)
-            response = await attempt.answer(connection, exchange, request.wait, self._arriving)
+            response = await attempt.answer(connection, exchange, held, self._arriving)
             has_data = request.piece and response.status == 206 and response.body
             answer: Object = {"data": response.body} if has_data else _decode(response)
         except (NotANode, ClientRefused, Throttled):

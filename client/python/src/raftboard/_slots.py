@@ -5,6 +5,7 @@ A *slot* runs one job at a time, and holds its leases in a *loop*, which is a se
 
 import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 
 from ._claiming import MAX_WAIT, Claim
 from ._engine import Coro, T, first, now
@@ -77,7 +78,13 @@ class SlotClaim(Claim):
         if request.items:
             self._take(outcome, sent)
             following = self.holds[0]
-            if not (following is hold or following.needs_renewal):  # That saves the worker a call to the engine.
+            if following is hold:
+                return
+            # The renewals begin here, because another job may block the caller's event loop.
+            if following.needs_renewal:
+                with suppress(Error):  # The worker tries again, and then reports it.
+                    await following.start()
+            else:
                 following.start_renewing()
 
     async def end_all(self, finish: Callable[[], Coro[T]]) -> T:

@@ -23,6 +23,7 @@ MAX_OPERATIONS = 512  # The board takes so many endings, steps and claimed items
 MAX_BYTES = 512 << 10
 # Parts wait no longer for the answer to earlier ones, so that a slow transfer or a hung node holds up no other job.
 LONGEST_HOLD_UP = 0.05
+HOOK_TIME = 1.0  # A node's hook may take so long for each part, and may get the parts one after the other.
 
 _MAY_BE_OF_ONE_PART = ("too_large", "bad_request", "bad_encoding")
 
@@ -135,7 +136,8 @@ class Sync:
 
     async def _until_answered(self, parts: list[_Part]) -> Object:
         claims = sum(part.items > 0 for part in parts)
-        request = Request("POST", "sync", self._body([part.json for part in parts]), claims=claims)
+        body = self._body([part.json for part in parts])
+        request = Request("POST", "sync", body, claims=claims, busy=HOOK_TIME * len(parts))
         doubt: UnknownOutcome | None = None
         failures = 0
         while True:
