@@ -500,7 +500,8 @@ def _budgeted_names(hold: Hold, totals: Mapping[str, float]) -> frozenset[str]:
             hold.budgeted_names = drive(BlockingRunner()(ask()))
         except (TimeoutError, Unavailable, RateLimited):
             replaces = not totals.keys().isdisjoint(hold.attempt_log.totals().values)
-            if not replaces or hold.ended or hold.loss() or hold.halted.is_set:
+            is_over = hold.ended or hold.loss() or hold.halted.is_set
+            if is_over or not replaces:
                 return frozenset()
             if hold.steps.is_first_time(_budgeted_names):
                 hold.warn("progress waits for the board, to learn which counts have a budget")

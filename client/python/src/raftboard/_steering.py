@@ -118,7 +118,8 @@ class SteeringCalls(Client):
             raise ValueError("from_step is empty: give the name of a step, or leave it out")
         if outdated and status == "parked":  # The default is no choice of the caller's.
             status = None
-        if status is None and not (forget_steps or outdated or from_step):
+        needs_no_status = forget_steps or outdated or from_step
+        if status is None and not needs_no_status:
             status = "parked"  # Without a status, the route only ends delays.
         body = given(note=note or None, dependents=dependents or None, forget_steps=forget_steps or None)
         body |= given(outdated=outdated or None, from_step=from_step)

@@ -126,26 +126,29 @@ class JobThreads:
                 errors.append(error)
             news.put(None)
 
+        def runs() -> bool:
+            return not (results or errors)
+
         hold.halted.when_set(partial(news.put, None))
         thread = self._take()
         try:
             thread.jobs.put(carried_over(call))
-            while not (results or errors or hold.halted.is_set) and (left := hold.limit_at - now()) > 0:
+            while runs() and not hold.halted.is_set and (left := hold.limit_at - now()) > 0:
                 _await_news(news, min(left, 1))  # On Windows, Ctrl-C does not end a wait.
             # If the job still runs now, it has been halted or has reached its time limit.
-            if interrupted := self._interrupt and not (results or errors):
+            if interrupted := self._interrupt and runs():
                 thread.interrupt(Interrupted)
             deadline = now() + GRACE
-            while not (results or errors) and (left := deadline - now()) > 0:
+            while runs() and (left := deadline - now()) > 0:
                 _await_news(news, left)
         except BaseException as error:
             if is_interruption(error):
                 hold.session.clean_up(hold.give_up())
-            if not (results or errors):
+            if runs():
                 thread.interrupt(KeyboardInterrupt if isinstance(error, KeyboardInterrupt) else SystemExit)
             thread.jobs.put(None)
             raise
-        if not (results or errors):
+        if runs():
             thread.jobs.put(None)
             log.warning("the job of %s does not stop, so the worker leaves its thread behind", hold.name)
             late = TimeoutError("the job did not stop in time")
