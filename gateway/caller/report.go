@@ -33,7 +33,8 @@ func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyR
 	}
 	attempts := slices.DeleteFunc(slices.Clone(report.Attempts), func(a *boardpb.AttemptReport) bool {
 		ends, stores := carriers[carrier{key: a.Key}], carriers[carrier{key: a.Key, storesSteps: true}]
-		return !ends && (!stores || a.Last || planted.Bug("M81"))
+		ridesWithSteps := stores && !a.Last && !planted.Bug("M81")
+		return !ends && !ridesWithSteps
 	})
 	if len(attempts) == 0 {
 		return c.Conn.Apply(ctx, request)

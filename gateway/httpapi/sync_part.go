@@ -54,10 +54,11 @@ func (p *syncPart) check(in *syncInput) error {
 			given++
 		}
 	}
-	onlyClaims := p.Loop != "" && p.Lease == "" && given == 0
+	namesLoop := p.Loop != "" && p.Lease == "" && given == 0
+	onlyClaims := namesLoop && p.Claim > 0
 	namesLease := p.Loop == "" && p.Lease != "" && given == 1
 	switch {
-	case onlyClaims && p.Claim == 0, !onlyClaims && !namesLease:
+	case !onlyClaims && !namesLease:
 		return badRequest("parts", `write it as {"lease":…,"complete":{"result":…}} or {"loop":…,"claim":1}`,
 			"a part needs a lease and one of complete, fail, release, steps and report, or else a loop and a claim")
 	case p.Claim == 0:

@@ -26,7 +26,8 @@ func answers(ops []history.Op, a *Order, overHTTP bool) (found []Finding) {
 		// A step sends no command, one or several, so judgeSteps finds them by their values. judgeRework does so for an answer.
 		// judgeSync looks for each part of a request.
 		op := &ops[i]
-		if hasOwnChecker := op.Kind == terms.Step || op.Kind == terms.Answer || terms.IsSync(op.Kind); !op.Kind.Reads() && !hasOwnChecker {
+		hasOwnChecker := op.Kind == terms.Step || op.Kind == terms.Answer || terms.IsSync(op.Kind)
+		if !op.Kind.Reads() && !hasOwnChecker {
 			found = append(found, answer(op, a, first, overHTTP)...)
 		}
 	}

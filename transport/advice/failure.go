@@ -33,8 +33,9 @@ func (w Worker) Outlook(attempt uint32, op *boardpb.Fail, res *boardpb.Result, o
 	// If the board chooses the pauses, its answer has none for an item that it has parked.
 	boardChooses := w.RetryForMs > 0
 	isLast := !boardChooses && w.GetMaxAttempts() > 0 && attempt >= w.GetMaxAttempts()
+	boardHasParked := boardChooses && pauseMs == 0
 	switch {
-	case op.GetPark(), isLast, boardChooses && pauseMs == 0:
+	case op.GetPark(), isLast, boardHasParked:
 		return parked
 	case !boardChooses: // the answer does not say whether the namespace's limit has parked the item
 		return "if attempts are left, " + retried + " " + when
