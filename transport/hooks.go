@@ -32,8 +32,8 @@ type Hooks struct {
 	// AfterRead is told of everything that shows a caller what the board holds, except an export or a snapshot. It cannot refuse
 	// anything.
 	AfterRead func(context.Context, *Exchange) error
-	// StepsAtOnce is how many steps of one work batch a hook gets at the same time; 0 is all of them. Set it
-	// for a hook that serves only so many calls at once, so that no step spends its second in a queue.
+	// StepsAtOnce is how many writes, or steps of one work batch, a hook gets at the same time; 0 is all of them. Set it
+	// for a hook that serves only so many calls at once, so that no write spends its second in a queue.
 	StepsAtOnce int
 }
 

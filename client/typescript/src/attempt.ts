@@ -114,6 +114,8 @@ function withLazyMembers(members: EagerMembers, attempt: Attempt): Job<never> {
 export class Attempt {
   /** The next item, if the request that completed this one has also claimed one. */
   next: Granted | undefined;
+  /** An outage that stops the job uses no attempt. The worker clears this once the job may be the cause of outages. */
+  forgivesOutage = true;
   /** The job has called a tool. */
   wasAgent = false;
   readonly waits: Waits;
@@ -498,6 +500,7 @@ export class Attempt {
 
   /** Whether an outage, a full board or a stop of the worker has ended the job. Then the item is not to blame for the job's error. */
   #isCutShort(): boolean {
+    if (this.lease.hasRunOut && !this.forgivesOutage) return false;
     return this.lease.job.signal.aborted || this.lease.gaveUp;
   }
 

@@ -103,6 +103,11 @@ export class Lease {
     return this.loss?.details.your_lease?.cause ?? "";
   }
 
+  /** Whether the job was stopped because no node renewed the lease in time. */
+  get hasRunOut(): boolean {
+    return !this.loss && hasCode(this.job.signal.reason, "lease_expired");
+  }
+
   get isLive(): boolean {
     return !this.#over && !this.job.signal.aborted;
   }

@@ -16,12 +16,16 @@ import { backoff, pause } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
 import { checkTask, checkWorkOptions } from "./worker-options.js";
 
+/** So often, outages may stop one item's job without using an attempt. A job can be their cause, and would then run without end. */
+const FREE_OUTAGES = 3;
+
 /** The user's function, which takes one job, or up to `size` of them. */
 export type Task = { one: (job: Job<never>) => unknown } | { many: BatchFunction; size: number };
 
 export class Worker implements Stoppable {
   readonly #summary: WorkSummary = { done: 0, failed: 0, givenBack: 0, cancelled: 0, lost: 0 };
   readonly #running = new Set<Attempt>();
+  readonly #outages = new Map<string, number>(); // By key, how often an outage has stopped the item's job.
   readonly #drain = new AbortController();
   readonly #draining = this.#drain.signal;
   readonly #untilDrained: Call = { signal: this.#draining, persists: () => true };
@@ -187,7 +191,12 @@ export class Worker implements Stoppable {
     try {
       await attempt.lease.start(askedAt);
       if (this.#draining.aborted) return;
+      const { key } = attempt.lease.grant;
+      const outages = this.#outages.get(key) ?? 0;
+      attempt.forgivesOutage = outages < FREE_OUTAGES;
       const ending = await attempt.run(fn, claimsNext);
+      if (ending === "done") this.#outages.delete(key);
+      else if (attempt.lease.hasRunOut) this.#outages.set(key, outages + 1);
       this.#summary[ending] = (this.#summary[ending] ?? 0) + 1;
     } finally {
       this.#running.delete(attempt);

@@ -11,7 +11,7 @@ const internal = (name: string) => import(`./node_modules/raftboard/dist/${name}
 describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
   test("the examples of the page do what it says", async () => {
     const blocks = [...fromRoot("docs/typescript.md").matchAll(/```ts\n(.*?)```\n(?:```text\n(.*?)```)?/gs)];
-    assert.equal(blocks.length, 6);
+    assert.equal(blocks.length, 7);
     for (const [i, [, code = "", output = ""]] of blocks.entries()) {
       const { board, env } = await freshBoard(node);
       const program = i ? [`page${i + 1}.js`] : ["--input-type=module", "-e", code];

@@ -139,6 +139,22 @@ describe("requests of a worker", { concurrency: 4, timeout: 60_000 }, () => {
     for (const row of await resultsOf(board)) assert.equal(row.result, 1);
   });
 
+  test("a job that always causes an outage is given back three times, and then fails", async (t) => {
+    const { board, options } = await freshBoard(node);
+    await post(board, 1);
+    let isRunning = false;
+    const relay = await startRelay(t, node, (route) => route === "heartbeat" && isRunning && "lose");
+    const job = async (job: Job) => {
+      isRunning = true;
+      await until(() => job.signal.aborted);
+      isRunning = false;
+      throw job.signal.reason;
+    };
+    const worker = await connect({ ...options, url: relay.url });
+    const { details } = await worker.work("claims/*", job, { ...once, ttlMs: 2000 }).catch((error) => error);
+    assert.deepEqual([details.summary.givenBack, details.summary.failed], [3, 1]);
+  });
+
   test("a lease lasts 30 s, unless the worker or the namespace says otherwise", async () => {
     const ttlOf = async (options: object, ...settings: string[]) => {
       const { board } = await freshBoard(node, ...settings);

@@ -25,6 +25,8 @@ import (
 const (
 	// hookTime is how long one call of a hook may take. A hook is an operator's code that checks writes or observes reads.
 	hookTime = time.Second
+	// hookQueueTime is how long a write may wait for its turn at a hook, before its hookTime begins.
+	hookQueueTime = 10 * time.Second
 	// hookRepeats is how often a write of a file is shown to a hook again because the file changed.
 	hookRepeats = 3
 )
@@ -115,6 +117,7 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 			h.Incarnation = b.Incarnation()
 		}
 	}
+	defer s.awaitHookTurn()()
 	ctx, cancel := hookContext(ctx)
 	defer cancel()
 	why, err := s.Hooks.BeforeWrite(ctx, e)
@@ -133,6 +136,20 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 // is known only when the txn is applied.
 func editsFile(one *boardpb.Command) bool {
 	return one.GetFileStrReplace() != nil || one.GetFileInsert() != nil || one.GetFileAppend() != nil
+}
+
+// awaitHookTurn waits until the hook has room for another write. Otherwise a good write would spend its time in the hook's own
+// queue, and be rejected. After hookQueueTime, the write goes ahead without a turn.
+func (s *Service) awaitHookTurn() (done func()) {
+	if cap(s.hookTurns) == 0 {
+		return func() {}
+	}
+	select {
+	case s.hookTurns <- struct{}{}:
+		return func() { <-s.hookTurns }
+	case <-time.After(hookQueueTime):
+		return func() {}
+	}
 }
 
 // hookContext limits a hook to hookTime. A caller that leaves does not cancel a hook that has been asked.

@@ -46,7 +46,10 @@ type Service struct {
 	metrics  *metrics.Metrics
 	logger   hclog.Logger
 	receipts *receipts
-	held     *heldCalls
+
+	hookTurns chan struct{} // has an element for each write that a hook is judging; see awaitHookTurn
+
+	held *heldCalls
 
 	// If AnyKey is set, a write to an undeclared namespace declares that namespace. The service then calls AnyKey to report it.
 	AnyKey    func(board string, declared *boardpb.Namespace)
@@ -60,7 +63,8 @@ type Service struct {
 // New returns a service that admits calls through inFlight.
 func New(local *member.Local, forward leaderLink, hooks Hooks, inFlight *limits.Gate, m *metrics.Metrics, logger hclog.Logger) *Service {
 	return &Service{member: local, forward: forward, Hooks: hooks, metrics: m, logger: logger, receipts: newReceipts(), held: newHeldCalls(),
-		inFlight: inFlight, exports: limits.NewGate("exports", MaxExports), heldGate: limits.NewGate("claims that wait", MaxHeld),
+		hookTurns: make(chan struct{}, max(0, hooks.StepsAtOnce)),
+		inFlight:  inFlight, exports: limits.NewGate("exports", MaxExports), heldGate: limits.NewGate("claims that wait", MaxHeld),
 		searches: limits.NewGate("searches", maxSearches), searchTurns: newSearchTurns(), largeSelections: make(chan struct{}, 1),
 		declaring: semaphore.NewWeighted(wholeSchema)}
 }
