@@ -14,6 +14,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
 )
 
 // onNewBoard runs a test on virtual time.
@@ -37,7 +38,11 @@ func TestABrokenWorkerAmongThreeParksNothingAndResumes(t *testing.T) {
 					Loop: client.LoopOptions{Process: &boardpb.Process{Host: host}}}
 				if host == "broken" {
 					opts.OnItem = func(a client.Attempt) { broken[a.Outcome]++ }
-					opts.OnError = func(err error) { warnings = append(warnings, err.Error()) }
+					opts.OnNotice = func(n *wirepb.Notice) {
+						if n.Subject == boardpb.FieldBackingOff {
+							warnings = append(warnings, n.Text)
+						}
+					}
 				}
 				job := func(items int) error {
 					if host == "broken" && time.Since(began) < time.Minute {
