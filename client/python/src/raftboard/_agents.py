@@ -8,8 +8,8 @@ from typing import Any, Literal
 from ._engine import log
 from ._errors import Error, LeaseLost, NotFound
 from ._inbox import _Attempt, _job, acting_job
+from ._job_posts import between_waits, identify, job_of_post, posting_as
 from ._lease import ItemGrant
-from ._posting import between_waits, identify, job_of_post, posting_as
 from ._records import Object, Result, SharedFile, encode
 from ._request import Request, get, post
 from ._search import SearchCalls

@@ -106,11 +106,13 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         A new input needs a new thread. With the same thread this raises ValueError, unless an earlier attempt at the
         item began that thread. Then it warns and resumes, as a step does whose arguments have changed.
         """
-        return graph.invoke(**self.prepare(thread_id, graph, input, config, **options))
+        with self._noting_end(thread_id):
+            return graph.invoke(**self.prepare(thread_id, graph, input, config, **options))
 
     async def arun(self, thread_id: str, graph: Any, input: Any, config: Any = None, **options: Any) -> Any:
         """Like `run`, for asyncio."""
-        return await graph.ainvoke(**await self.aprepare(thread_id, graph, input, config, **options))
+        with self._noting_end(thread_id):
+            return await graph.ainvoke(**await self.aprepare(thread_id, graph, input, config, **options))
 
     async def aprepare(self, /, thread_id: str, graph: Any, input: Any, config: Any = None, **options: Any) -> Object:
         """Return the arguments that `run` gives to `invoke`, for use with `stream`."""
@@ -125,8 +127,10 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         is_first_run = isinstance(place, Steps) and name not in _known_threads.get(place.hold, ())
         thread = self._thread(thread_id)
         config = config or {}
+        if hold := self._hold_of_caller():
+            hold.steps.graph_runs[str(thread_id)] = hold.steps.graph_runs.get(str(thread_id), 0) + 1
+            hold.steps.running_graphs.add(str(thread_id))
         if isinstance(place, Steps):
-            place.hold.steps.graph_runs[str(thread_id)] += 1
             _known_threads[place.hold][name] = place.hold.workspace.files_of_result()
             wrote = await self._run(place.read(f"wrote-files/{name}"))
             # An earlier attempt's graph has written files, which this attempt lacks. So the thread starts afresh.
@@ -198,6 +202,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         if isinstance(place, Steps) and "__pregel_runtime" in config["configurable"]:
             config["configurable"][_LEASE] = id(place.hold)
             _holds[id(place.hold)] = place.hold
+            place.hold.steps.running_graphs.add(about["thread"])
             name = digest(about["thread"])
             if name not in _known_threads.get(place.hold, ()) and await self._newest(f"records/{name}", 1):
                 advice = f"resume it with saver.run({about['thread']!r}, graph, input), since invoke would start over"
@@ -256,7 +261,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             await self._run(self._thread(thread_id).prune(keep_latest=strategy == "keep_latest"))
 
     async def _refuse_forgotten_answers(self, place: Keys, thread_id: str, *, has_begun: bool) -> None:
-        hold = current_hold(place.session.config.board, place.session.incarnation)
+        hold = self._hold_of_caller()
         if hold and not await self._run(note_answers(place, hold, digest(str(thread_id)), has_begun=has_begun)):
             with self._parking(place):
                 raise ValueError(
@@ -354,16 +359,28 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         except (TypeError, ValueError) as error:
             if isinstance(place, Steps):
                 place.hold.unfit_values.append(error)
-            elif hold := current_hold(place.session.config.board, place.session.incarnation):
+            elif hold := self._hold_of_caller():
                 hold.unfit_values.append(error)
             raise
 
+    @contextmanager
+    def _noting_end(self, thread_id: object) -> Iterator[None]:
+        """Let the job's pools post again after the block, when they can no longer be working for a node."""
+        try:
+            yield
+        finally:
+            if hold := self._hold_of_caller():
+                hold.steps.running_graphs.discard(str(thread_id))
+
+    def _hold_of_caller(self) -> Hold | None:
+        session = self._board._session
+        return current_hold(session.config.board, session.incarnation)
+
     def _place(self, hold: Hold | None = None) -> Keys | Steps:
         """Return where the checkpoints go: below the saver's prefix, or into the steps of the caller's item."""
-        session = self._board._session
         if self._prefix:
-            return Keys(session, self._prefix)
-        if hold := hold or current_hold(session.config.board, session.incarnation):
+            return Keys(self._board._session, self._prefix)
+        if hold := hold or self._hold_of_caller():
             return Steps(hold)
         raise RuntimeError(
             "this RaftboardSaver keeps checkpoints with an item, so call the graph in a job of board.work or in a "

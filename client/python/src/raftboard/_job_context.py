@@ -109,6 +109,11 @@ def may_serve_step(hold: Hold) -> bool:
     return bool(steps_it_may_serve(hold))
 
 
+def may_serve_node(hold: Hold) -> bool:
+    """Whether the caller is a thread that cannot know if it works for a node of this job's graph, or for which."""
+    return bool(hold.steps.running_graphs) and place_in(hold) == PlaceInJob() and not is_in_job(hold)
+
+
 def _open_calls() -> Iterator[StepCall]:
     """A task that a step has started may serve other code once that step has returned."""
     return (call for call in enclosing_calls.get() if not call.name.returned)
@@ -119,12 +124,13 @@ def _graph_task(holds: Sequence[Hold]) -> tuple[str, int]:
 
     A resumed graph skips its finished nodes, as a job skips steps. This does not import LangGraph.
     """
-    if holds := [hold for hold in holds if hold.steps.has_checkpoints]:
+    if ledgers := [hold.steps for hold in holds if hold.steps.has_checkpoints or hold.steps.graph_runs]:
         with suppress(KeyError, RuntimeError):
             config = sys.modules["langgraph.config"].get_config()
             thread = str(config["configurable"].get("thread_id"))
-            runs = sum(hold.steps.graph_runs[thread] for hold in holds)
-            return str(config["metadata"]["langgraph_checkpoint_ns"]), runs
+            runs = sum(ledger.graph_runs.get(thread, 0) for ledger in ledgers)
+            if runs or any(ledger.has_checkpoints for ledger in ledgers):
+                return str(config["metadata"]["langgraph_checkpoint_ns"]), runs
     return "", 0
 
 
@@ -148,6 +154,11 @@ class Job:
             return []
         around = self.handed_over_in.steps
         return [call for call in steps_it_may_serve(self.hold) if call.inside[: len(around)] == around]
+
+    @property
+    def is_node_in_doubt(self) -> bool:
+        """Whether the caller may work for a node of a graph, although `place` does not say so."""
+        return self.hold is not None and not self.handed_over_in.graph_task and may_serve_node(self.hold)
 
     def as_origin(self) -> AbstractContextManager[None]:
         """Make the requests inside the block count as this job's work."""

@@ -21,7 +21,7 @@ from ._engine import BlockingRunner, T, drive, log
 from ._errors import Error, Gone, RateLimited, Unavailable, refused
 from ._guesses import explaining_arguments
 from ._holding import Hold, failure_request, release_later
-from ._job_context import Job, may_serve_step, place_in, place_of_caller
+from ._job_context import Job, may_serve_node, may_serve_step, place_in, place_of_caller
 from ._locks import AsyncLock, ItemLockClaim, Paths, hold_lock
 from ._records import Attempt, InputGaps, Need, Object, Result, Retried, gaps_in, given
 from ._request import Request, get, post
@@ -190,7 +190,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
 
         It has all methods of a board, shares the connections of the client that has claimed the item, and needs no
         closing. If a step gives work to a thread pool, read `lease.board` in the step and pass it along, so that the
-        posts count as that step's.
+        posts count as that step's. The same goes for a node of a graph.
 
         >>> def crawl(lease):
         ...     lease.board.post_to("claims/links", "b.html")
@@ -469,7 +469,8 @@ def _refuse_budgeted_totals(hold: Hold, totals: Mapping[str, float]) -> None:
     """Among steps, each total would replace the cost of the step before it. The money is spent, so it is added."""
     if not totals:
         return
-    is_among_steps = hold.steps.resumed or _is_in_step(hold) or may_serve_step(hold)
+    may_be_in_step = _is_in_step(hold) or may_serve_step(hold) or may_serve_node(hold)
+    is_among_steps = hold.steps.resumed or may_be_in_step
     if not is_among_steps:
         return
     names = _budgeted_names(hold, totals)

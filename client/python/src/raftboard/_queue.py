@@ -16,10 +16,10 @@ from ._disk import Attach, Hidden
 from ._engine import backoff, log, now
 from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, check_granted, refused
 from ._job_context import writes_under
+from ._job_posts import between_waits, child_members, parent_of_post, posting_as, send_in_turn, taking_name
 from ._lease import AsyncLease, ItemGrant, handle_of
 from ._origin import inherited_depth
 from ._patterns import pattern_in_key, queue_pattern
-from ._posting import between_waits, child_members, parent_of_post, posting_as, send_in_turn, taking_name
 from ._records import Object, Result, Step, encode, given, millis
 from ._request import Request, get
 from ._rules import Counts

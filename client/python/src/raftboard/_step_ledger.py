@@ -4,7 +4,6 @@ import asyncio
 import os
 import re
 import threading
-from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
@@ -73,7 +72,9 @@ class StepLedger:
         self.not_begun: dict[Coro[Any], str] = {}  # The calls that nobody has awaited yet, each with a description.
         self.resumed = False  # This attempt has skipped a step, because an earlier attempt had stored it.
         self.has_checkpoints = False  # A graph stores its nodes as steps.
-        self.graph_runs: defaultdict[str, int] = defaultdict(int)  # By the id of the graph's thread.
+        # These two are about the graphs that a later attempt would resume, and go by the id of a graph's thread.
+        self.graph_runs: dict[str, int] = {}  # How often the saver's `run` or `prepare` has begun each.
+        self.running_graphs: set[str] = set()  # Only `run` sees a graph end, so any other stays here.
         # This is true while the item can have no stored step that this client does not know. For that, the worker's
         # grant must have brought all that it had. The job also must not have read the lease's handle, with which
         # another process could store one.

@@ -229,7 +229,7 @@ def _problem_of_place(hold: Hold) -> str:
         return "is in a batch, whose other items cannot wait with it: take such items one by one, as with board.work"
     if place.steps or (hold.workspace.inherited and setting(None, "STEP")):
         return "is inside a step, which would run twice: wait between steps"
-    if place.graph_task:
+    if place.graph_task and hold.steps.has_checkpoints:
         return "is inside a node of a graph, which is a step: call interrupt() there, and wait after saver.run returns"
     # The threads of a pool may wait side by side while one of them runs a step. That gets TELL_AFTER to finish.
     if own := [call.name.text for call in steps_it_may_serve(hold) if call.is_jobs_own]:
