@@ -33,7 +33,7 @@ func (e permanentError) Unwrap() error { return e.error }
 
 func isPermanent(err error) bool {
 	_, permanent := errors.AsType[permanentError](err)
-	if refused, is := errors.AsType[*Error](err); is && leaseinfo.RefusesChildForGood(refused.Result) {
+	if refused, is := errors.AsType[*Error](err); is && leaseinfo.RefusesPostForGood(refused.Result) {
 		permanent = true
 	}
 	// A sharedError is the one error that a batch function returned for several items. It does not say which item is bad, so it

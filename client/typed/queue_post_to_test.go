@@ -142,9 +142,9 @@ func TestAPostWhoseStepIsUnknownIsNeverTakenForAnother(t *testing.T) {
 	t.Parallel()
 	board := boardtest.New(t)
 	wantError(t, typed.Post(t.Context(), board, "claims/parent", 0), nil)
-	var ofLastPost error
+	var refusals []error
 	opts := typed.WorkOptions{Pattern: "claims/parent", UntilEmpty: true}
-	wantError(t, typed.Work(t.Context(), board, opts, func(ctx context.Context, job *typed.Job[int]) (int, error) {
+	err := typed.Work(t.Context(), board, opts, func(ctx context.Context, job *typed.Job[int]) (int, error) {
 		post := func() (string, error) { return typed.PostTo(ctx, board, "claims/kids", "equal") }
 		_, err := typed.Step(ctx, job, "traced", func() (key string, err error) {
 			pprof.Do(ctx, pprof.Labels("span", "1"), func(context.Context) { key, err = inGoroutines(post) })
@@ -153,9 +153,13 @@ func TestAPostWhoseStepIsUnknownIsNeverTakenForAnother(t *testing.T) {
 		if err != nil || job.Attempt == 1 {
 			return 0, errors.Join(err, errors.New("the first attempt fails"))
 		}
-		_, ofLastPost = post()
-		return 0, nil
-	}), nil)
-	wantWords(t, ofLastPost, "nothing was posted", "while the step traced ran")
+		_, err = post()
+		refusals = append(refusals, err)
+		return 0, err
+	})
+	if _, isParked := errors.AsType[*client.StuckError](err); !isParked || len(refusals) != 1 {
+		t.Fatalf("the first refusal should park the item, but the job met %v, and the worker ended with %v", refusals, err)
+	}
+	wantWords(t, refusals[0], "nothing was posted", "while the step traced ran")
 	wantChildren(t, board, 1)
 }

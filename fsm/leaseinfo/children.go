@@ -61,11 +61,11 @@ const FieldCatchingUp = "catching_up"
 // now skipped may have made that one.
 const FieldUnclearStep = "unclear_step"
 
-// RefusesChildForGood tells whether an answer is one of those refusals. Every further attempt would get it too, so the
+// RefusesPostForGood tells whether an answer is one of those refusals. Every further attempt would get it too, so the
 // job's item should be parked.
-func RefusesChildForGood(r *boardpb.Result) bool {
+func RefusesPostForGood(r *boardpb.Result) bool {
 	switch r.GetField() {
-	case FieldNotOwnChild, FieldChangedChild, FieldUsedChild, FieldMixedPattern, FieldDifferingRun, FieldRepeatedName:
+	case FieldNotOwnChild, FieldChangedChild, FieldUsedChild, FieldMixedPattern, FieldDifferingRun, FieldRepeatedName, FieldUnclearStep:
 		return true
 	}
 	return false

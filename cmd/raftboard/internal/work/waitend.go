@@ -60,7 +60,7 @@ func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, a
 	switch cmd.CommandPath() {
 	case "raftboard post":
 		printsKeys := cmd.Flag("output").Value.String() == "name" || slices.Contains(args, "name")
-		if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is && leaseinfo.RefusesChildForGood(refused.Result) {
+		if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is && leaseinfo.RefusesPostForGood(refused.Result) {
 			job.OwnStepDir().NoteRefusedChild(job.RefusedChild{Reason: reasonFor(err), Status: int(exitcode.From(refused))})
 		}
 		// The job may be about to wait for the items of a post that prints their keys, or that has --child or --ask. That wait
