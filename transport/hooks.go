@@ -33,7 +33,8 @@ type Hooks struct {
 	// anything.
 	AfterRead func(context.Context, *Exchange) error
 	// StepsAtOnce is how many writes, or steps of one work batch, a hook gets at the same time; 0 is all of them. Set it
-	// for a hook that serves only so many calls at once, so that no write spends its second in a queue.
+	// for a hook that serves only so many calls at once, so that no write spends its second in a queue. A write whose turn does
+	// not come in time is refused as limit_requests, and clients repeat it.
 	StepsAtOnce int
 }
 

@@ -217,30 +217,6 @@ func TestSyncTellsAWorkerHowToStartAndWhenToEnd(t *testing.T) {
 	})
 }
 
-func TestABusyHookRejectsNoGoodPart(t *testing.T) {
-	t.Parallel()
-	const slots = 64
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) {
-		processes := make(chan struct{}, 4)
-		c.Hooks.StepsAtOnce = cap(processes)
-		c.Hooks.BeforeWrite = func(context.Context, *transport.Exchange) (string, error) {
-			processes <- struct{}{}
-			time.Sleep(300 * time.Millisecond)
-			<-processes
-			return "", nil
-		}
-	}}, func(_ *testing.T, c *session) {
-		c.postNumbered(0, slots)
-		s := newSyncer(c, slots)
-		var parts []string
-		for _, lease := range s.claimAll() {
-			parts = append(parts, leasePart(lease, completed))
-		}
-		s.send(parts...)
-		c.call(200, "GET /queue?pattern=claims/*", "").want(`{"counts":{"done":64}}`)
-	})
-}
-
 func TestASlowHookJudgesThePartsOfDifferentSlotsSideBySide(t *testing.T) {
 	t.Parallel()
 	const slots, eachPart = 16, 300 * time.Millisecond

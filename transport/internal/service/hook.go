@@ -25,8 +25,6 @@ import (
 const (
 	// hookTime is how long one call of a hook may take. A hook is an operator's code that checks writes or observes reads.
 	hookTime = time.Second
-	// hookQueueTime is how long a write may wait for its turn at a hook, before its hookTime begins.
-	hookQueueTime = 10 * time.Second
 	// hookRepeats is how often a write of a file is shown to a hook again because the file changed.
 	hookRepeats = 3
 )
@@ -49,22 +47,43 @@ type Exchange struct {
 // Text mirrors transport.Text.
 type Text struct{ At, Text string }
 
+// proposeUnderHook proposes any command on a node that has a BeforeWrite hook.
+func (s *Service) proposeUnderHook(ctx context.Context, c *boardpb.Command) (r *boardpb.Result, leader *wirepb.Leader) {
+	sum := sumOfWork(c)
+	if repeat := s.verdicts.asRepeat(sum, c); repeat != nil {
+		return s.Propose(ctx, repeat)
+	}
+	c, busy := s.screenReports(ctx, c)
+	switch {
+	case busy != nil:
+		return busy, nil
+	case board.Says(c):
+		return s.proposeHooked(ctx, c, sum)
+	}
+	r, leader = s.Propose(ctx, c)
+	s.verdicts.keep(sum, c, r)
+	return r, leader
+}
+
 // proposeHooked asks the hook about a command, and proposes the command with the hook's verdict. A verdict on an edit holds only
 // for the text that the file had then. If the file has changed meanwhile, the hook is asked again, and after hookRepeats the
 // result is a conflict.
-func (s *Service) proposeHooked(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
+func (s *Service) proposeHooked(ctx context.Context, c *boardpb.Command, sum *commandSum) (*boardpb.Result, *wirepb.Leader) {
 	for n := 0; ; n++ {
 		b, refused := s.boardForHook(ctx, c, n > 0)
 		if refused != nil {
 			return refused, nil
 		}
 		c = proto.CloneOf(c) // the node may still hold the command of the last try
-		c.Hooked = s.askHook(ctx, c, b)
+		if c.Hooked, refused = s.askHook(ctx, c, b); refused != nil {
+			return refused, nil
+		}
 		// Last tells the state machine that no further try will follow.
 		c.Hooked.Last = n == hookRepeats
 		r, leader := s.Propose(ctx, c)
 		fileChanged := r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.Field == board.FieldHook
 		if c.Hooked.Last || r.Replayed || !fileChanged {
+			s.verdicts.keep(sum, c, r)
 			return r, leader
 		}
 	}
@@ -87,15 +106,16 @@ func (s *Service) boardForHook(ctx context.Context, c *boardpb.Command, now bool
 	return view.Board(c.Board), nil
 }
 
-func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Board) *boardpb.Hooked {
+// askHook returns the hook's verdict, or a refusal if the hook is too busy to be asked.
+func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Board) (_ *boardpb.Hooked, busy *boardpb.Result) {
 	if c.GetWorkBatch() != nil {
-		return s.askHookAboutSteps(ctx, c)
+		return s.askHookAboutSteps(ctx, c), nil
 	}
 	if slices.ContainsFunc(c.GetTxn().GetOps(), func(o *boardpb.TxnOp) bool { return editsFile(board.Alone(c, o)) }) {
-		return &boardpb.Hooked{Rejected: "the rules of this node see whole files: in a txn write them with file_create, or edit them by a command alone"}
+		return &boardpb.Hooked{Rejected: "the rules of this node see whole files: in a txn write them with file_create, or edit them by a command alone"}, nil
 	}
 	if c.GetTxn() != nil && board.WritesByFileID(c) {
-		return &boardpb.Hooked{Rejected: "the rules of this node see the paths of files: in a txn name a file by its path, not by its id"}
+		return &boardpb.Hooked{Rejected: "the rules of this node see the paths of files: in a txn name a file by its path, not by its id"}, nil
 	}
 	// A hook's rule about a path must also apply to a write that gives the file's id instead. So the hook is shown the path, and
 	// is asked again if the file has moved by the time of the write.
@@ -117,7 +137,10 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 			h.Incarnation = b.Incarnation()
 		}
 	}
-	defer s.awaitHookTurn()()
+	if busy := s.hookTurns.take(ctx); busy != nil {
+		return nil, busy
+	}
+	defer s.hookTurns.release()
 	ctx, cancel := hookContext(ctx)
 	defer cancel()
 	why, err := s.Hooks.BeforeWrite(ctx, e)
@@ -129,27 +152,13 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 		why = "what applies the rules of this node failed or took too long, so nothing was written: the node's log says why"
 	}
 	h.Rejected = refusal.Clip(strings.Join(strings.Fields(strings.ToValidUTF8(why, "")), " "), state.MaxText)
-	return h
+	return h, nil
 }
 
 // editsFile tells whether a command changes a part of a file. A hook cannot judge that within a txn, because the resulting text
 // is known only when the txn is applied.
 func editsFile(one *boardpb.Command) bool {
 	return one.GetFileStrReplace() != nil || one.GetFileInsert() != nil || one.GetFileAppend() != nil
-}
-
-// awaitHookTurn waits until the hook has room for another write. Otherwise a good write would spend its time in the hook's own
-// queue, and be rejected. After hookQueueTime, the write goes ahead without a turn.
-func (s *Service) awaitHookTurn() (done func()) {
-	if cap(s.hookTurns) == 0 {
-		return func() {}
-	}
-	select {
-	case s.hookTurns <- struct{}{}:
-		return func() { <-s.hookTurns }
-	case <-time.After(hookQueueTime):
-		return func() {}
-	}
 }
 
 // hookContext limits a hook to hookTime. A caller that leaves does not cancel a hook that has been asked.

@@ -28,14 +28,20 @@ func (s *Service) askHookAboutSteps(ctx context.Context, c *boardpb.Command) *bo
 		}
 	}
 	verdicts := make([]string, len(said))
+	var metBusyHook atomic.Bool
 	left := s.eachInTime(len(said), func(i int) bool {
-		verdicts[i] = s.askHook(ctx, said[i], nil).Rejected
+		verdict, busy := s.askHook(ctx, said[i], nil)
+		if busy != nil {
+			metBusyHook.Store(true)
+			return false
+		}
+		verdicts[i] = verdict.Rejected
 		return verdicts[i] == ""
 	})
 	if i := slices.IndexFunc(verdicts, func(why string) bool { return why != "" }); i >= 0 {
 		return &boardpb.Hooked{Rejected: verdicts[i]}
 	}
-	if left > 0 {
+	if left > 0 || metBusyHook.Load() {
 		return &boardpb.Hooked{Rejected: "the rules of this node took too long for so many steps, so nothing was written: send fewer in one batch"}
 	}
 	return &boardpb.Hooked{}

@@ -38,23 +38,23 @@ func (s *Service) applyReportApart(ctx context.Context, actor *boardpb.Actor, c 
 		}
 	}
 	r, leader := s.applyNow(ctx, actor, c)
-	if r.Code != boardpb.Code_CODE_UNAVAILABLE { // otherwise the caller sends both again
+	if isSentAgain := r.Code == boardpb.Code_CODE_UNAVAILABLE || r.Code == boardpb.Code_CODE_LIMIT_REQUESTS; !isSentAgain {
 		s.applyNow(ctx, actor, &boardpb.Command{Board: c.Board, Incarnation: c.Incarnation, Op: &boardpb.Command_Report{Report: report}})
 	}
 	return s.Applied(s.Told(ctx, c, r), leader)
 }
 
 // screenReports takes the text that the board must not keep out of a command, so that it reaches no disk. The rest
-// of the command goes on.
-func (s *Service) screenReports(ctx context.Context, c *boardpb.Command) *boardpb.Command {
+// of the command goes on, unless the hook is too busy to be asked.
+func (s *Service) screenReports(ctx context.Context, c *boardpb.Command) (_ *boardpb.Command, busy *boardpb.Result) {
 	if !HasReport(c) {
-		return c
+		return c, nil
 	}
 	const linearizable = false
 	b, _ := s.boardForHook(ctx, c, linearizable)
 	logsOff := b != nil && !b.Settings().GetKeepLogs()
 	if !logsOff && s.Hooks.BeforeWrite == nil {
-		return c
+		return c, nil
 	}
 	c = proto.CloneOf(c) // a client in this process may still hold the report
 	reports := slices.Concat(c.GetReport().GetAttempts(), c.WithReport.GetAttempts())
@@ -63,12 +63,22 @@ func (s *Service) screenReports(ctx context.Context, c *boardpb.Command) *boardp
 			dropOutput(a)
 		}
 	}
-	if s.Hooks.BeforeWrite != nil {
+	if s.Hooks.BeforeWrite != nil && slices.ContainsFunc(reports, hasText) {
+		if busy := s.hookTurns.take(ctx); busy != nil {
+			return nil, busy
+		}
+		defer s.hookTurns.release()
 		ctx, cancel := hookContext(ctx)
 		defer cancel()
 		s.judgeReports(ctx, c, b, reports)
 	}
-	return c
+	return c, nil
+}
+
+func hasText(a *boardpb.AttemptReport) bool { return a.GetProgress() != "" || hasData(a.GetOutput()) }
+
+func hasData(pieces []*boardpb.Output) bool {
+	return slices.ContainsFunc(pieces, func(piece *boardpb.Output) bool { return len(piece.GetData()) > 0 })
 }
 
 func dropOutput(a *boardpb.AttemptReport) {
@@ -138,7 +148,7 @@ func reportTexts(b *state.Board, at string, a *boardpb.AttemptReport) (texts []T
 // withOverlap returns the last hookOverlap bytes of a stream's stored output, followed by its new pieces. It is nil if the new
 // pieces have no data.
 func withOverlap(stored, pieces []*boardpb.Output) (data []byte) {
-	if !slices.ContainsFunc(pieces, func(piece *boardpb.Output) bool { return len(piece.Data) > 0 }) {
+	if !hasData(pieces) {
 		return nil
 	}
 	for _, piece := range stored {

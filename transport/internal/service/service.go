@@ -46,10 +46,8 @@ type Service struct {
 	metrics  *metrics.Metrics
 	logger   hclog.Logger
 	receipts *receipts
-
-	hookTurns chan struct{} // has an element for each write that a hook is judging; see awaitHookTurn
-
-	held *heldCalls
+	held     *heldCalls
+	verdicts keptVerdicts
 
 	// If AnyKey is set, a write to an undeclared namespace declares that namespace. The service then calls AnyKey to report it.
 	AnyKey    func(board string, declared *boardpb.Namespace)
@@ -57,13 +55,14 @@ type Service struct {
 
 	inFlight, exports, heldGate, searches *limits.Gate
 	searchTurns                           searchTurns
+	hookTurns                             hookTurns
 	largeSelections                       chan struct{}
 }
 
 // New returns a service that admits calls through inFlight.
 func New(local *member.Local, forward leaderLink, hooks Hooks, inFlight *limits.Gate, m *metrics.Metrics, logger hclog.Logger) *Service {
 	return &Service{member: local, forward: forward, Hooks: hooks, metrics: m, logger: logger, receipts: newReceipts(), held: newHeldCalls(),
-		hookTurns: make(chan struct{}, max(0, hooks.StepsAtOnce)),
+		hookTurns: make(hookTurns, max(0, hooks.StepsAtOnce)),
 		inFlight:  inFlight, exports: limits.NewGate("exports", MaxExports), heldGate: limits.NewGate("claims that wait", MaxHeld),
 		searches: limits.NewGate("searches", maxSearches), searchTurns: newSearchTurns(), largeSelections: make(chan struct{}, 1),
 		declaring: semaphore.NewWeighted(wholeSchema)}
@@ -130,10 +129,10 @@ func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 			return refused, nil
 		}
 	}
-	c = s.screenReports(ctx, c)
-	if hooked {
-		return s.proposeHooked(ctx, c)
+	if s.Hooks.BeforeWrite != nil {
+		return s.proposeUnderHook(ctx, c)
 	}
+	c, _ = s.screenReports(ctx, c) // only a hook can be busy
 	if s.AnyKey != nil {
 		return s.proposeAnyKey(ctx, c)
 	}
