@@ -59,11 +59,10 @@ func Parse(text string) (Handle, error) {
 	// The errors are ignored, because the comparison below fails for whatever String would not have written.
 	generation, _ := strconv.ParseUint(number, 10, 64)
 	ids, _ := idEncoding.DecodeString(encoded)
-	if isKeyOfHandle(key) && generation > 0 && len(ids) == 2*idBytes+sumBytes {
-		if sealed(handleName(key, generation), ids[:2*idBytes]) == text {
-			return Handle{Incarnation: "b-" + hex.EncodeToString(ids[:idBytes]), Loop: "l-" + hex.EncodeToString(ids[idBytes:2*idBytes]),
-				Key: strings.ReplaceAll(key, "~", "/"), Generation: generation}, nil
-		}
+	hasAllParts := isKeyOfHandle(key) && generation > 0 && len(ids) == 2*idBytes+sumBytes
+	if hasAllParts && sealed(handleName(key, generation), ids[:2*idBytes]) == text {
+		return Handle{Incarnation: "b-" + hex.EncodeToString(ids[:idBytes]), Loop: "l-" + hex.EncodeToString(ids[idBytes:2*idBytes]),
+			Key: strings.ReplaceAll(key, "~", "/"), Generation: generation}, nil
 	}
 	return Handle{}, badRequest("lease", "this is not a lease handle, or it was not copied exactly",
 		"copy it from the answer to your claim, or from the list of claims")
@@ -71,9 +70,11 @@ func Parse(text string) (Handle, error) {
 
 func isKeyOfHandle(key string) bool {
 	for _, c := range []byte(key) {
-		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
-		case strings.IndexByte("~_.-", c) < 0:
+		isLower := 'a' <= c && c <= 'z'
+		isUpper := 'A' <= c && c <= 'Z'
+		isDigit := '0' <= c && c <= '9'
+		isAlphanumeric := isLower || isUpper || isDigit
+		if !isAlphanumeric && strings.IndexByte("~_.-", c) < 0 {
 			return false
 		}
 	}
