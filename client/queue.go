@@ -41,13 +41,8 @@ func (b *Board) QueueWithFeeders(ctx context.Context, pattern string, postedBefo
 
 func (b *Board) readQueue(ctx context.Context, q *wirepb.QueueQuery, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Queue{Queue: q}})
-	correctCounts(resp.GetQueue())
-	return resp.GetQueue(), at, err
-}
-
-// correctCounts undoes what a node does for the sake of older clients. queue may be nil.
-func correctCounts(queue *wirepb.QueueAnswer) {
-	// The node counts cancelled items as parked too. Take them out again.
+	queue := resp.GetQueue()
+	// For the sake of older clients, the node counts cancelled items as parked too. Take them out again.
 	if counts := queue.GetCounts(); counts.GetCancelled() > 0 {
 		counts.Parked -= counts.Cancelled
 		// It also counts done items as cancelled if their results no longer stand.
@@ -58,6 +53,7 @@ func correctCounts(queue *wirepb.QueueAnswer) {
 			queue.Parked = nil
 		}
 	}
+	return queue, at, err
 }
 
 // MoreToCome tells whether an item of a queue can still be completed without anybody steering it, or the queue

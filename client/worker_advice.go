@@ -23,7 +23,6 @@ func (b *Board) Advice(ctx context.Context, q *wirepb.AdviceQuery) (*wirepb.Advi
 	if q.Ask == wirepb.AdviceQuery_ASK_START && errors.Is(err, ErrNotFound) { // the worker's first write may create the board
 		return advice.Worker{AdviceQuery: q, Board: b.name}.Start(nil), at, nil
 	}
-	correctCounts(resp.GetAdvice().GetQueue())
 	return resp.GetAdvice(), at, err
 }
 

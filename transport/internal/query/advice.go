@@ -93,11 +93,8 @@ func verdictOn(queue *wirepb.QueueAnswer, lackingStore uint64) wirepb.Verdict {
 		return wirepb.Verdict_VERDICT_NEEDS_STORE
 	case hasWork:
 		return wirepb.Verdict_VERDICT_GO_ON
-	case parkedIn(queue)+queue.Stuck+queue.Stranded.GetItems() > 0:
+	case counts.Parked+queue.Stuck+queue.Stranded.GetItems() > 0:
 		return wirepb.Verdict_VERDICT_STUCK
 	}
 	return wirepb.Verdict_VERDICT_DONE
 }
-
-// parkedIn leaves out the cancelled items, which the protocol counts as parked too.
-func parkedIn(queue *wirepb.QueueAnswer) uint64 { return queue.Counts.Parked - queue.Counts.Cancelled }

@@ -177,9 +177,8 @@ func (a adviser) whatIsMissing(pattern state.Pattern, queue *wirepb.QueueAnswer)
 	return given(append(notices, a.noMatch(pattern, queue.Counts))...)
 }
 
-// hasItems takes counts in which Parked includes the cancelled items.
 func hasItems(c *boardpb.NamespaceCounts) bool {
-	return c.GetReady()+c.GetHeld()+c.GetDelayed()+c.GetBlocked()+c.GetParked()+c.GetDone() > 0
+	return c.GetReady()+c.GetHeld()+c.GetDelayed()+c.GetBlocked()+c.GetParked()+c.GetCancelled()+c.GetDone() > 0
 }
 
 // noMatch keeps a mistyped pattern from looking like a finished queue.

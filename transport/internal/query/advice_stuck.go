@@ -24,10 +24,7 @@ type stuckCauses struct {
 }
 
 func stuckCausesOf(queue *wirepb.QueueAnswer) stuckCauses {
-	c := stuckCauses{ownParked: parkedIn(queue), stranded: queue.Stranded}
-	if c.ownParked+queue.Stuck == 0 { // the list then has cancelled items that hold up nothing
-		return c
-	}
+	c := stuckCauses{ownParked: queue.Counts.Parked, stranded: queue.Stranded}
 	for _, item := range queue.Parked {
 		switch status := item.Status(); {
 		case marktext.Standing(item) != "":

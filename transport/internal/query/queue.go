@@ -23,12 +23,19 @@ func mayReadKey(b *state.Board, actor *boardpb.Actor, key string) *boardpb.Resul
 
 func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	out, refused := queueOf(ctx, b, actor, q)
-	if refused == nil {
-		answer.Answer = &wirepb.ReadResponse_Queue{Queue: out}
+	if refused != nil {
+		return refused
 	}
-	return refused
+	// The protocol counts results that no longer stand as cancelled, and cancelled items as parked too. The Go client undoes both.
+	withheld := out.Withdrawn.GetOutdated() + out.Withdrawn.GetInvalidated()
+	out.Counts.Done -= withheld
+	out.Counts.Cancelled += withheld
+	out.Counts.Parked += out.Counts.Cancelled
+	answer.Answer = &wirepb.ReadResponse_Queue{Queue: out}
+	return nil
 }
 
+// queueOf counts each item under its own status.
 func queueOf(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery) (*wirepb.QueueAnswer, *boardpb.Result) {
 	progress, refused := board.ProgressFor(b, q.Pattern, state.Principal(actor))
 	if refused != nil {
@@ -48,11 +55,7 @@ func queueOf(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirep
 	if w := board.WithdrawnOf(b, pattern); w != (board.Withdrawn{}) {
 		out.Withdrawn = &wirepb.Withdrawn{Outdated: w.Outdated, Invalidated: w.Invalidated, MootDone: w.MootDone, MootCancelled: w.MootCancelled,
 			OutdatedJobs: w.OutdatedJobs, Remedy: w.Remedy}
-		out.Counts.Done -= w.Outdated + w.Invalidated
-		out.Counts.Cancelled += w.Outdated + w.Invalidated
 	}
-	// The protocol counts results that no longer stand as cancelled, and cancelled items as parked too. The Go client undoes both.
-	out.Counts.Parked += out.Counts.Cancelled
 	isOneItem := pattern.Literal() && out.Counts.Entries > 0 // no other item can come under its key
 	out.Open = !isOneItem && b.OpenRule(pattern) != ""
 	out.Rules = ruleRows(b, pattern)
@@ -64,6 +67,9 @@ func queueOf(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirep
 	}
 	if q.Sums {
 		out.Sums = insight.SumsOf(b, q.Pattern)
+	}
+	if out.Counts.Parked+out.Stuck == 0 { // the list then has only cancelled items that hold up nothing
+		return out, nil
 	}
 	for _, l := range progress.Parked {
 		if mayReadKey(b, actor, l.Key) == nil {
