@@ -5,8 +5,10 @@ import { setImmediate } from "node:timers/promises";
 import type { Attempt } from "./attempt.js";
 import { Permanent } from "./errors.js";
 import type { Lease } from "./lease.js";
+import { excuse } from "./unawaited.js";
 
-type Step = { lease: Lease; name: string };
+/** `newPosts` counts the posts that have begun in its context during this turn of the event loop. */
+type Step = { lease: Lease; name: string; newPosts: number };
 
 export const currentAttempt = new AsyncLocalStorage<Attempt>();
 const currentStep = new AsyncLocalStorage<Step | undefined>();
@@ -20,11 +22,14 @@ export function inAttempt<Job>(attempt: Attempt, fn: (job: Job) => unknown, job:
 
 /** Runs the function of a step. */
 export async function inStep(lease: Lease, name: string, fn: (...args: never[]) => unknown, args: never[]): Promise<unknown> {
-  const step = { lease, name };
+  const step = { lease, name, newPosts: 0 };
   const running = (runningSteps.get(lease) ?? new Set()).add(step);
   runningSteps.set(lease, running);
   try {
-    return await currentStep.run(step, fn, ...args);
+    const result = await currentStep.run(step, fn, ...args);
+    // Those posts are about to be refused. If they are the step's own, storing it would keep every later attempt from making them.
+    if (step.newPosts) throw unclearPost(name);
+    return result;
   } finally {
     running.delete(step);
   }
@@ -52,15 +57,28 @@ export function enclosingStep(lease: Lease): string | undefined {
 export async function stepOfPost(lease: Lease): Promise<string | undefined> {
   const running = runningSteps.get(lease);
   if (!running?.size) return undefined;
-  const name = enclosingStep(lease);
-  // A step that awaits this post cannot end before it. One that ends at once may only have passed its context to the next task.
-  if (name && running.size > 1) await setImmediate();
-  const isInStep = name && (enclosingStep(lease) || !running.size);
-  const isBesideSteps = comesFromJob(lease) && !currentStep.getStore();
-  if (isInStep || isBesideSteps) return name;
+  const step = currentStep.getStore();
+  if (step && running.has(step)) return confirmed(step, running);
+  const isBesideSteps = !step && comesFromJob(lease);
+  if (isBesideSteps) return undefined;
   const [other] = running;
-  throw new Permanent(
-    `nothing was posted, because the client cannot tell whether the post is inside the step ${other?.name}, as happens under a limiter: ` +
-      'give the limiter AsyncLocalStorage.bind(task) of "node:async_hooks", or put the post into a step of its own inside the task',
+  throw unclearPost(other?.name);
+}
+
+/** A step that awaits a post cannot end before it. One that ends at once may only have passed its context to the next task. */
+async function confirmed(step: Step, running: Set<Step>): Promise<string> {
+  step.newPosts++;
+  await setImmediate();
+  step.newPosts--;
+  if (running.has(step)) return step.name;
+  const refusal = unclearPost(step.name);
+  excuse(refusal); // Nobody may await this post, and the step has failed already.
+  throw refusal;
+}
+
+function unclearPost(step?: string): Permanent {
+  return new Permanent(
+    `nothing was posted, because the client cannot tell whether the post is inside the step ${step}: await a step's posts; ` +
+      'under a limiter, give it AsyncLocalStorage.bind(task) of "node:async_hooks", or put the post into a step of its own inside the task',
   );
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, test } from "node:test";
 import { type Job, Permanent } from "raftboard";
-import { freshBoard, startNode, until } from "./nodes.js";
+import { freshBoard, startNode, startProgram, until } from "./nodes.js";
 
 const node = await startNode();
 const quickly = { untilEmpty: true, retryAfterMs: 0, handleSignals: false };
@@ -17,7 +17,11 @@ class Limiter {
   add<T>(task: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.waiting.push(async () => {
-        await Promise.try(task).then(resolve, reject);
+        try {
+          resolve(await task());
+        } catch (error) {
+          reject(error);
+        }
         this.#startNext();
       });
       if (!this.#isBusy) this.#startNext();
@@ -114,6 +118,32 @@ describe("under a limiter", { concurrency: 4, timeout: 120_000 }, () => {
     });
     assert.match(String(outcome), /cannot tell whether/);
     assert.equal(parts.length, 1);
+  });
+
+  test("so is one that follows the last task of the job's only step", async () => {
+    const { outcome, parts } = await runBehindHost(async (job, limit) => {
+      await limit(() => {});
+      const own = new Limiter();
+      const begun = Promise.withResolvers<void>();
+      const step = job.step("fetch", () => own.add(() => until(() => begun.resolve() ?? own.waiting.length)));
+      const post = begun.promise.then(() => own.add(() => job.board.postTo("claims/part", 1)));
+      return failOnce(job, await Promise.all([step, job.attempt === 1 ? post : job.board.postTo("claims/part", 1)]));
+    });
+    assert.deepEqual(parts, []);
+    assert.match(String(outcome), /cannot tell whether the post is inside the step fetch/);
+  });
+
+  test("a step that does not await its post is not stored without it", async (t) => {
+    const { board, env } = await freshBoard(node);
+    await board.post("claims/parent", 1);
+    const code = `await board.work("claims/*", (job) => Promise.all([
+      job.step("slow", () => board.get("draft")),
+      job.step("post", () => void job.board.postTo("claims/part", 1)),
+    ]), { untilEmpty: true }).catch((error) => console.log(error.code));`;
+    assert.equal(await startProgram(t, env, code).said(), "stuck");
+    await board.retry("claims/parent");
+    await board.work("claims/*", (job) => job.step("post", () => job.board.postTo("claims/part", 1)), quickly);
+    assert.deepEqual(await board.keys("claims/part/*"), [await board.result("claims/parent")]);
   });
 
   test("a task that is bound, or has a step of its own, posts once", async () => {
