@@ -1,4 +1,5 @@
 // Tells when a queue has ended, and reads its results.
+import { refuseNameOfQueue } from "./counts.js";
 import { failure } from "./errors.js";
 import { withoutValue } from "./guesses.js";
 import type { Call, Session } from "./session.js";
@@ -71,6 +72,7 @@ export async function* readResults<Row>(session: Session, pattern: string, optio
   let after: string | undefined;
   do {
     const page = await session.send("GET", "results", { query: { pattern, after, outdated: outdated || undefined, limit: 1000 }, signal });
+    if (!after && !page.results.length) await refuseNameOfQueue(session, pattern, { signal, headers });
     if (page.removed || page.removed_at_most || page.removed_incomplete) {
       session.warnSeldom(`removed ${pattern}`, `the results of ${pattern} lack items that a purge or keep_done has removed`);
     }

@@ -143,6 +143,16 @@ test("counts takes the name of a queue, and warns if nothing matches", async () 
   assert.match(warnings.join(), /no item matches "claims\/typo\/\*"/);
 });
 
+test("the name of a queue is not taken for an empty queue", async () => {
+  const { board } = await withItems("a");
+  await board.postTo("claims/emails", 1);
+  const refusal = { code: "bad_request", message: /claims\/emails\/\*\*/ };
+  await assert.rejects(board.counts("claims/emails"), refusal);
+  for (const partial of [false, true]) await assert.rejects(Array.fromAsync(board.results("claims/emails", { partial })), refusal);
+  await board.postTo("claims/a", 1);
+  for (const key of ["claims/a", "claims/none"]) assert.deepEqual(await Array.fromAsync(board.results(key, { partial: true })), []);
+});
+
 test("send reaches an inbox, warns of an absent name, and names a job's item", async () => {
   const { board, options, warnings } = await withItems("a");
   const bob = await connect({ ...options, name: "bob" });
