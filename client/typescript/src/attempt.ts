@@ -32,8 +32,9 @@ import { KeptOutput } from "./kept.js";
 import type { JobLease } from "./lease.js";
 import { withHidden } from "./listing.js";
 import { removeTree } from "./remove-tree.js";
-import { BEST_EFFORT, type Call } from "./session.js";
+import type { Call } from "./session.js";
 import { Steps } from "./steps.js";
+import type { Sync } from "./sync.js";
 import { now, pause } from "./time.js";
 import type { Answer, Attachment, Job, WorkOptions, WorkSummary } from "./types.js";
 import { AWAIT_THE_CALL, excuse, PendingSteps } from "./unawaited.js";
@@ -594,12 +595,12 @@ export class Attempt {
   }
 
   /** Stops the job, and gives the item back without using an attempt. */
-  async abandon(): Promise<void> {
+  async abandon(sync: Sync): Promise<void> {
     this.#steps.stop();
     this.lease.job.abort(failure("no_lease", "the worker was stopped", "stop the work"));
     this.lease.endedBy("released");
-    const body = { refund: true, report: this.journal.lastReport()?.json };
-    await this.lease.session.send("POST", `claims/${this.lease.grant.lease}/release`, { ...BEST_EFFORT, body }).finally(() => this.close());
+    const release = { refund: true, report: this.journal.lastReport()?.json };
+    await sync.send({ lease: this.lease.grant.lease, release }, () => false).finally(() => this.close());
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,5 @@
 // One call of the function of board.workBatch. Each item has an attempt of its own, whose job joins the batch and waits for its result.
+import { setMaxListeners } from "node:events";
 import type { Attempt } from "./attempt.js";
 import { inAttempt } from "./context.js";
 import { isPermanent } from "./errors.js";
@@ -13,6 +14,9 @@ export type BatchFunction = (jobs: Job<never>[]) => unknown;
 type Member = { attempt: Attempt; job: Job<never>; resolve: (result: unknown) => void; reject: (error: unknown) => void };
 
 export class Batch {
+  readonly #stop = new AbortController();
+  /** Aborts once all jobs have been stopped. It is for the calls that belong to no single job. */
+  readonly signal: AbortSignal = this.#stop.signal;
   /** The places of the items that have yet to join or to drop out. */
   readonly #awaited: Set<number>;
   /** By place, so that the jobs keep the order of the queue even if their files arrive in another. */
@@ -25,6 +29,7 @@ export class Batch {
     size: number,
   ) {
     this.#awaited = new Set(Array.from({ length: size }, (_, place) => place));
+    setMaxListeners(0, this.signal);
   }
 
   /** Returns the result of this job. */
@@ -65,6 +70,7 @@ export class Batch {
   async #run(members: Member[]): Promise<void> {
     const [first] = members;
     if (!first) return;
+    this.#stopAfterAll(members.map(({ job }) => job.signal));
     try {
       const jobs = guidedBatch(members.map(({ job }) => job));
       const results = checked(await inAttempt(first.attempt, this.fn, jobs), members.length);
@@ -74,6 +80,16 @@ export class Batch {
     } catch (thrown) {
       const error = members.length > 1 ? this.#share(thrown, members) : thrown;
       for (const { reject } of members) reject(error);
+    }
+  }
+
+  #stopAfterAll(signals: AbortSignal[]): void {
+    let left = signals.length;
+    for (const signal of signals) {
+      signal.addEventListener("abort", () => {
+        left--;
+        if (!left) this.#stop.abort(signal.reason);
+      });
     }
   }
 

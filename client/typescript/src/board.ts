@@ -41,6 +41,9 @@ const CONTENDED =
 const LONGEST_WAIT_MS = 3_600_000;
 const WHOSE_CALL = "the client of connect() cannot tell which job makes a call";
 const OWN_TOOLS = `${WHOSE_CALL}: get the tools inside the job, with \`await job.board.tools()\``;
+const NO_TOOLS_IN_BATCH =
+  "the tools of a batch would give each job the messages and locks of the others: " +
+  "run these items with board.work, or let all jobs act as one with connect({ agent })";
 
 type Abortable = { signal?: AbortSignal };
 type MutateOptions<T> = Omit<api.WriteOptions, "idempotencyKey"> & { default?: T };
@@ -377,7 +380,7 @@ export class Board {
     const list = [paths].flat();
     const hasPaths = list.length > 0 && list.every((path) => path && typeof path === "string");
     if (!hasPaths || typeof fn !== "function") throw new TypeError("call lock(paths, async (signal) => result, options)");
-    const signal = options.signal ?? this.#attempt()?.lease.job.signal;
+    const signal = options.signal ?? this.#signalOfJob();
     return new Lock(this.#session, list, { ...options, signal }).run(fn);
   }
 
@@ -502,8 +505,8 @@ export class Board {
     return this.#result({ key, outdated: options.outdated || undefined }, deadlineAfter(options.timeoutMs), options.signal);
   }
 
-  #result<Result>(posted: api.Answer, deadline: number, signal?: AbortSignal, attempt = this.#attempt()): Promise<Result> {
-    return awaitResult(this.#session, posted, deadline, { signal: signal ?? attempt?.lease.job.signal, headers: this.#origin(attempt) });
+  #result<Result>(posted: api.Answer, deadline: number, signal?: AbortSignal, named?: Attempt): Promise<Result> {
+    return awaitResult(this.#session, posted, deadline, { signal: signal ?? this.#signalOfJob(named), headers: this.#origin(named) });
   }
 
   /**
@@ -749,6 +752,7 @@ export class Board {
   ): Promise<Record<string, api.Tool<Schema>>> {
     refuseUnknownOptions("tools", options);
     const { tools } = await this.#session.send("GET", "tools", { query: { toolsets: options.toolsets?.join() } });
+    if (!this.#namedAgent && this.#attempt()?.batch) throw new Permanent(NO_TOOLS_IN_BATCH);
     if (this.#guessedAgent()) throw new Permanent(OWN_TOOLS);
     const tool = ({ name, description, input_schema }: api.Answer): api.Tool<Schema> => ({
       description,
@@ -772,7 +776,7 @@ export class Board {
       guessed.complain(OWN_TOOLS);
     }
     const attempt = this.#attempt();
-    const signal = given ?? attempt?.lease.job.signal;
+    const signal = given ?? this.#signalOfJob();
     const waits = this.#waits(attempt);
     if (waits?.ending) return waits.refuse();
     if (!this.#namedAgent && !attempt) this.#ownAgent ??= `typescript-${randomName()}`;
@@ -877,6 +881,13 @@ export class Board {
   /** The attempt whose job makes this call, if its item is on this board. */
   #attempt(): Attempt | undefined {
     return this.#bound ?? this.#guessedAttempt();
+  }
+
+  /** What stops a call of a job. The context of a batch names only its first job, whose cancel must not stop the others. */
+  #signalOfJob(known = this.#bound): AbortSignal | undefined {
+    if (known) return known.lease.job.signal;
+    const guessed = this.#guessedAttempt();
+    return guessed?.batch?.signal ?? guessed?.lease.job.signal;
   }
 
   /** The attempt that the context names, unless this client is bound. It may be the wrong one, so it never gets a post or a wait. */

@@ -14,6 +14,7 @@ const ABSENT_MEMBERS = new Set(
   sleepUntil moveToDelayed`.split(/\s+/),
 );
 const BOARD_MEMBERS = new Set("post postTo postAll postAndWait tools append set mutate search lock send".split(" "));
+const REORDER_A_COPY = "reorder a copy, as with jobs.toSorted(…), and return the results in the order of jobs";
 const WAYS_TO_END = "return its result, or throw to fail it; Permanent parks the item, and RetryAfter puts it back";
 
 /** `complain` parks the item. `onHandle` is called when the job reads its lease or its grant. */
@@ -36,10 +37,16 @@ function refuse(advice: string): never {
   throw new TypeError(advice);
 }
 
-/** Stops a function that takes its batch for one job. It could return nothing, and so complete every item without a result. */
+/**
+ * Stops a function that takes its batch for one job. It could return nothing, and so complete every item without a result.
+ * Also stops one that reorders its jobs, because nothing would tell in which of the two orders it returns their results.
+ */
 export function guidedBatch(jobs: Job<never>[]): Job<never>[] {
   for (const name of ["key", "input", "inputDir", "outputDir", "signal", "step", "board"]) {
     withTrap(jobs, name, () => refuse(`the function of workBatch gets an array of jobs: write jobs.map((job) => job.${name})`));
+  }
+  for (const name of ["sort", "reverse"]) {
+    withTrap(jobs, name, () => refuse(`jobs.${name} would give items the results of others: ${REORDER_A_COPY}`));
   }
   return jobs;
 }

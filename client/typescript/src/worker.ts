@@ -48,18 +48,22 @@ export class Worker implements Stoppable {
   ) {
     this.#advisor = new Advisor(session, options);
     this.#loops = new Loops(session, options, this.#draining);
-    this.#sync = new Sync(session, {
-      members: () => this.#advisor.members,
-      running: () => this.#running.size,
-      onAnswer: (answer) => this.#advisor.tell(answer),
-      keepAlive: (loops) => this.#loops.keepAlive(loops),
-    });
+    this.#sync = this.#newSync();
     this.#reporter = new Reporter(this.#sync);
     this.#claimer = new Claimer(this.#sync, this.#loops, this.#draining, () => {
       this.#hasFoundNothing = true;
       return this.#stopIfEnded();
     });
     setMaxListeners(0, this.#draining);
+  }
+
+  #newSync(): Sync {
+    return new Sync(this.session, {
+      members: () => this.#advisor.members,
+      running: () => this.#running.size,
+      onAnswer: (answer) => this.#advisor.tell(answer),
+      keepAlive: (loops) => this.#loops.keepAlive(loops),
+    });
   }
 
   async run(): Promise<WorkSummary> {
@@ -113,7 +117,8 @@ export class Worker implements Stoppable {
   }
 
   abandon(): Promise<unknown> {
-    return Promise.allSettled([...this.#running].map((attempt) => attempt.abandon()));
+    const sync = this.#newSync(); // In the usual one, requests that wait out an outage would hold up the releases.
+    return Promise.allSettled([...this.#running].map((attempt) => attempt.abandon(sync)));
   }
 
   #stop(error?: unknown): void {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, writeFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { connect, type Job, Permanent, RetryAfter } from "raftboard";
-import { freshBoard, resultsOf, startNode, startRelay, until } from "./nodes.js";
+import { freshBoard, resultsOf, startNode, startProgram, startRelay, until } from "./nodes.js";
 
 const node = await startNode();
 const quickly = { size: 4, untilEmpty: true, handleSignals: false, retryAfterMs: 0 };
@@ -144,6 +144,53 @@ describe("workBatch", { concurrency: 4, timeout: 60_000 }, () => {
     };
     assert.deepEqual(await board.workBatch("claims/*", infer, quickly), { done: 1, failed: 0, givenBack: 0, cancelled: 1, lost: 0 });
     assert.equal(await board.result("claims/1"), false);
+  });
+
+  test("a cancel of the first job stops no call of the outer client, and a cancel of all does", async () => {
+    const { board } = await withItems(2);
+    const outcomes: unknown[] = [];
+    const infer = async (jobs: Job[]) => {
+      for (const job of jobs) {
+        await board.cancel(job.key);
+        await until(() => job.signal.aborted);
+        outcomes.push(await board.lock("model", () => "locked").catch((error) => error.code));
+      }
+    };
+    await board.workBatch("claims/*", infer, quickly);
+    assert.deepEqual(outcomes, ["locked", "no_lease"]);
+  });
+
+  test("a function that reorders its jobs gives no item the result of another", async () => {
+    for (const reorder of [(jobs: Job<number>[]) => jobs.sort((a, b) => b.input - a.input), (jobs: Job<number>[]) => jobs.reverse()]) {
+      const { board, warnings } = await withItems(2);
+      const infer = (jobs: Job<number>[]) => inputsOf(reorder(jobs));
+      await assert.rejects(board.workBatch("claims/*", infer, { ...quickly, maxAttempts: 1 }), { code: "stuck" });
+      assert.deepEqual(await resultsOf(board), []);
+      assert.match(warnings.join(), /reorder a copy/);
+    }
+  });
+
+  test("a job of a batch gets no tools, which would give it the messages and locks of the others", async () => {
+    const { board, options, warnings } = await withItems(2);
+    const infer = (jobs: Job[]) => jobs.map(async (job) => Object.keys(await job.board.tools()).length > 0);
+    await assert.rejects(board.workBatch("claims/*", infer, quickly), { code: "stuck" });
+    assert.match(warnings.join(), /board\.work.*agent/);
+    await board.retry("claims/*");
+    assert.equal((await (await connect({ ...options, agent: "all" })).workBatch("claims/*", infer, quickly)).done, 2);
+  });
+
+  test("a second SIGTERM gives a batch back in one request, and uses no attempts", async (t) => {
+    const { board, env } = await withItems(100);
+    const relay = await startRelay(t, node, () => false);
+    const code = `await board.workBatch("claims/*", () => new Promise(() => console.log("begun")), { size: 100 });`;
+    const { child, said, warned, exit } = startProgram(t, { ...env, RAFTBOARD_URL: relay.url }, code);
+    await said();
+    child.kill();
+    await warned();
+    child.kill();
+    assert.deepEqual([await exit, relay.seen.release], [[null, "SIGTERM"], 1]);
+    await board.workBatch("claims/*", (jobs) => jobs.map((job) => job.attempt), { ...quickly, size: 100 });
+    for (const { result } of await resultsOf(board)) assert.equal(result, 1);
   });
 
   test("a job of a batch cannot wait", async () => {
