@@ -117,12 +117,16 @@ func (ls *Loops) AwaitBatch(ctx context.Context, who Caller, req Request, count 
 		return ls.runBatch(inprocess.Patient(ctx), rest, loop, nil, req.Steps("", count)[1:])
 	}
 	first, res, err := ls.acquire(ctx, waiter, req, nil)
-	// A caller's own loop renews all that it holds. So a retry must learn of the other items, even if the first is lost by now.
-	retryNeedsRest := who.Key != "" && who.Loop != "" && count > 1
+	// A retry must learn of the other items even if the first is lost by now, or they would be held for nobody.
+	retryNeedsRest := who.Key != "" && count > 1
 	lostFirst := err != nil && res != nil
 	switch {
 	case lostFirst && retryNeedsRest:
-		got, restErr := claimRest(who.Loop)
+		var got Batch
+		restErr := ls.withClaimant(ctx, who, func(loop string, _, _ bool) (empty bool, err error) {
+			got, err = claimRest(loop)
+			return false, err
+		})
 		if restErr != nil || len(got.Grants) == 0 {
 			return Batch{}, cmp.Or(restErr, err)
 		}

@@ -121,6 +121,7 @@ type claim struct {
 	confirmMs int64  // the time to confirm a provisional grant; 0: no grant is provisional
 	admitted  bool   // the request has passed the rate limit once
 	unsettled bool   // the board may have a wait or a grant of which the caller knows nothing
+	overdue   bool   // this node has had to end the wait, because the caller's time is up
 }
 
 // run sends the claim and accepts its grants. After a failure it cleans up what the board may hold.
@@ -194,17 +195,25 @@ func transient(err error) bool {
 // decide sends the claim until it gets an outcome to pass on to the caller. Where the first cases below
 // do not return, they change the idempotency key, and the claim is sent again.
 func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
-	lostToCleanUp := false // the claim is sent again for this reason only once
+	lostToCleanUp := false        // the claim is sent again for this reason only once
+	var cancelled *boardpb.Result // the answer to the previous wait
 	for {
 		res, err := c.await(ctx)
 		switch {
+		case cancelled != nil && errors.Is(err, client.ErrRequestIDReused): // another try has given up there, and has answered the caller
+			return c.timeout(cancelled), nil
 		case err != nil:
 			return nil, err
-		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try cancelled the wait
-			if c.WaitsOnce {
-				return c.timeout(res, res.Rev), nil
+		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED:
+			switch gaveUp, err := c.giveUpIfOver(ctx); {
+			case err != nil:
+				return nil, err
+			case gaveUp && interrupted(ctx):
+				return res, nil
+			case gaveUp:
+				return c.timeout(res), nil
 			}
-			c.key = keynames.NextSubkey(c.key)
+			cancelled, c.key = res, keynames.NextSubkey(c.key)
 		case !lostToCleanUp && !c.keepRenewed(ctx, res): // the clean-up of an earlier claim has given the lease back
 			c.key = keynames.NextSubkey(c.key)
 			lostToCleanUp = true
@@ -212,6 +221,25 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 			return res, nil
 		}
 	}
+}
+
+// giveUpIfOver decides whether a cancelled wait is the claim's last. If an earlier try has cancelled it because its caller
+// hung up, a retry waits again under the next idempotency key. So a claim that gives up uses that key for another command,
+// or a late copy of its request would pass for such a retry, and claim for nobody.
+func (c *claim) giveUpIfOver(ctx context.Context) (gaveUp bool, err error) {
+	if c.WaitsOnce {
+		return true, nil
+	}
+	if isOver := c.overdue || interrupted(ctx); !isOver || c.who.Key == "" { // without a key, no copy finds this wait
+		return isOver, nil
+	}
+	switch _, err := c.send(ctx, c.loop, keynames.NextSubkey(c.key), cancelWait(c.key)); {
+	case errors.Is(err, client.ErrRequestIDReused): // another try has begun the next wait, whose outcome is ours too
+		return false, nil
+	case err != nil && !final(err):
+		return false, err
+	}
+	return true, nil
 }
 
 // await repeats the current command for as long as it is pending.
@@ -240,7 +268,8 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 				return nil, err
 			}
 			if left.Outcome == boardpb.Outcome_OUTCOME_CANCELLED || left.Outcome == boardpb.Outcome_OUTCOME_PENDING {
-				return c.timeout(res, left.Rev), nil
+				c.overdue = true
+				return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED, Key: res.Key, Holder: res.Holder, Rev: left.Rev}, nil
 			}
 		}
 		// A node that is stopping answers at once, so without this pause we would spin.
@@ -250,9 +279,9 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 	}
 }
 
-// timeout is the answer to a wait that a node has cancelled at rev. last is the board's last answer to that wait.
-func (c *claim) timeout(last *boardpb.Result, rev uint64) *boardpb.Result {
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: last.Key, Holder: last.Holder, Rev: rev,
+// timeout is the answer to a wait that a node has cancelled.
+func (c *claim) timeout(cancelled *boardpb.Result) *boardpb.Result {
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: cancelled.Key, Holder: cancelled.Holder, Rev: cancelled.Rev,
 		Message: "nothing was granted within the wait", Hint: c.verb() + " again"}
 }
 
@@ -297,7 +326,11 @@ func (c *claim) send(ctx context.Context, loop, key string, cmd *boardpb.Command
 // one. The outcome is pending if the wait belongs to the private loop of an earlier try. Such a
 // wait ends with that loop.
 func (c *claim) leaveLine(ctx context.Context) (*boardpb.Result, error) {
-	return c.send(ctx, c.loop, "", &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: c.key}}})
+	return c.send(ctx, c.loop, "", cancelWait(c.key))
+}
+
+func cancelWait(key string) *boardpb.Command {
+	return &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}}
 }
 
 // abandon cleans up after a claim whose caller gets no grant. granted is the board's answer, if

@@ -109,6 +109,9 @@ func (c *claim) renew(ctx context.Context, loop string, res *boardpb.Result) err
 // cover claims the keys of a confirmed grant again, because only then do the loop's keepalives renew their leases. One
 // transaction could confirm and claim at once, but hooks would take it for a write of the caller.
 func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) error {
+	// If the caller hangs up, we must still learn whether this claim has begun a new lease.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	defer cancel()
 	leases := perKey(res)
 	op := &boardpb.Claim{}
 	for _, one := range leases {
@@ -120,14 +123,17 @@ func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) err
 	}
 	res.Ended = append(res.Ended, now.Ended...)
 	lost := now.Outcome != boardpb.Outcome_OUTCOME_OK
+	var begun []Handle
 	for i, one := range perKey(now) {
-		// A new generation means that the lease ended just now, and that our claim has begun another.
-		// A retry of the request would not find that one, so give it back.
-		if one.Generation != leases[i].Generation {
-			lost = true
-			c.giveBack(ctx, c.handle(loop, one))
+		// A new generation means that the lease ended just now. Unless the loop had claimed the key again already, our claim
+		// has begun another lease. A retry of the request would not find that one, so give it back.
+		isNew := one.Generation != leases[i].Generation
+		lost = lost || isNew
+		if isNew && !one.Renewed {
+			begun = append(begun, c.handle(loop, one))
 		}
 	}
+	c.loops.giveBackAll(ctx, c.who, begun)
 	if lost {
 		return c.renew(ctx, loop, res) // its refusal says what became of the lease
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"raftboard/client"
-	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/transport/inprocess"
 )
@@ -43,8 +42,7 @@ func CancelOnInterrupt(ctx context.Context, b *client.Board, loop, key string) (
 		}
 		// The cancellation may overtake the command. The board then knows no such wait and refuses, so this tries again.
 		for delay := 5 * time.Millisecond; ; delay = min(2*delay, time.Second) {
-			cancelWait := &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}}
-			_, err := send(ctx, b, loop, "", cancelWait) // "" gives each try a new idempotency key of its own
+			_, err := send(ctx, b, loop, "", cancelWait(key)) // "" gives each try a new idempotency key of its own
 			if err == nil || concurrent.Sleep(ctx, delay) != nil {
 				return
 			}

@@ -236,3 +236,46 @@ func TestClaimsOfOnePrincipalUseUpNeitherKeysNorLoops(t *testing.T) {
 		}
 	})
 }
+
+// A copy of a waiting claim first confirms the old grant, and then claims its key again so that keepalives renew it.
+func TestALateCopyThatCrossesTheEndOfItsLeaseChangesNothing(t *testing.T) {
+	for name, holderClaimsAgain := range map[string]bool{"released": false, "claimed again": true} {
+		t.Run(name, func(t *testing.T) {
+			var trace atomic.Value
+			trace.Store(func(*boardpb.Command) {})
+			run(t, func(c *boardpb.Command) { trace.Load().(func(*boardpb.Command))(c) }, func(t *testing.T, f *fixture) {
+				f.who.Agent, f.who.Key = "a", "k"
+				req := lease.Request{Key: "claims/a", WaitMs: 1000}
+				held := f.grant(t, req).Handle
+				holder := f.who
+				holder.Key = ""
+				ctx, hangUp := context.WithCancel(t.Context())
+				defer hangUp()
+				var confirmed atomic.Bool
+				trace.Store(func(c *boardpb.Command) {
+					if len(c.GetClaim().GetKeys()) > 0 && !holderClaimsAgain {
+						hangUp()
+					}
+					if c.GetHeartbeat() == nil || confirmed.Swap(true) {
+						return
+					}
+					ops := []*boardpb.TxnOp{{Op: &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: held.Key, Generation: held.Generation}}}}
+					if holderClaimsAgain {
+						ops = append(ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: held.Key}}})
+					}
+					txn := &boardpb.Command{Op: &boardpb.Command_Txn{Txn: &boardpb.Txn{Ops: ops}}}
+					go func() { _, _ = f.Do(t.Context(), holder, held, txn) }()
+				})
+				if _, _, err := f.Claim(ctx, f.who, req); err == nil {
+					t.Fatal("the copy outran the release")
+				}
+				time.Sleep(time.Second)
+				status, _, err := f.board.LoopStatus(t.Context(), held.Loop, client.ReadOptions{})
+				check(t, err)
+				if isHeld := len(status.Leases) > 0; isHeld != holderClaimsAgain {
+					t.Errorf("the loop holds %v", status.Leases)
+				}
+			})
+		})
+	}
+}
