@@ -123,6 +123,8 @@ type NewsOptions struct {
 	Wait         time.Duration       // how long to wait for fresh news
 	Job          *boardpb.AttemptRef // as in InboxOptions
 	HeldBy       string              // likewise
+	// OfLoop starts from the read position of Loop, which other loops of the name do not move. Move it with [Board.MarkNewsRead].
+	OfLoop bool
 }
 
 // News reads what the caller should hear of: unread messages, lost leases, results that were sent back, and changes of the plan.
@@ -130,9 +132,17 @@ type NewsOptions struct {
 func (b *Board) News(ctx context.Context, opts NewsOptions) (*wirepb.NewsAnswer, Read, error) {
 	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
 		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_News{News: &wirepb.NewsQuery{AfterRev: opts.AfterRev,
-			AfterMessage: opts.AfterMessage, ReadAhead: listOf(opts.ReadAhead), Loop: opts.Loop, WaitMs: waitMs, Job: opts.Job, HeldBy: opts.HeldBy}}}
+			AfterMessage: opts.AfterMessage, ReadAhead: listOf(opts.ReadAhead), Loop: opts.Loop, WaitMs: waitMs, Job: opts.Job, HeldBy: opts.HeldBy,
+			OfLoop: opts.OfLoop}}}
 	}, func(resp *wirepb.ReadResponse) bool { return resp.GetNews().GetFresh() })
 	return resp.GetNews(), at, err
+}
+
+// MarkNewsRead marks an answer of [Board.News] as read, up to the rev of its Read. It does so for the caller's name, and for the loop
+// that the answer was read for.
+func (b *Board) MarkNewsRead(ctx context.Context, news *wirepb.NewsAnswer, throughRev uint64) (*boardpb.Result, error) {
+	op := &boardpb.MarkRead{ThroughRev: throughRev, Loop: news.GetLoop()}
+	return b.send(ctx, &boardpb.Command{Op: &boardpb.Command_MarkRead{MarkRead: op}})
 }
 
 // Who reads who is on the board and what each one does. A limit of 0 is 200.

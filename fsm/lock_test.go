@@ -224,6 +224,21 @@ func TestTheBoardForgetsTheOldestPositionsInTheNewsButNoneInAnInbox(t *testing.T
 	}
 }
 
+func TestOnlyItsOwnerMovesALoopsPositionInTheNewsAndOnlyForward(t *testing.T) {
+	r := newRoomyQueue(t)
+	loop := r.open("w1", "listener")
+	r.must(`op post {to: "w1" no_parent: true content: "hello"}`)
+	mark := func(name string, rev uint64) {
+		r.apply(on(name, "", 0, &boardpb.Command{Op: &boardpb.Command_MarkRead{MarkRead: &boardpb.MarkRead{ThroughRev: rev, Loop: loop}}}))
+	}
+	mark("w1", 2)
+	mark("w1", 1)
+	mark("w2", 3)
+	if got := r.board().Loop(loop).GetNewsRev(); got != 2 {
+		t.Errorf("the loop has read to rev %d", got)
+	}
+}
+
 func TestOnlyARequestWithShortPathsMayWait(t *testing.T) {
 	op := &boardpb.LockPaths{WaitMs: 1000}
 	for i := range state.MaxLockWaitBytes / state.MaxLockPathBytes {

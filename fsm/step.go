@@ -86,22 +86,37 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 	if c.Board == state.ClusterBoard {
 		return m.onCluster(c)
 	}
-	if c.WithReport != nil && m.state.HasBudgets(c.Board) { // the grants that the command causes must see what was spent
-		if spent := attemptinfo.OnlyCounts(c.WithReport); spent != nil {
+	rider := c.WithReport
+	if rider != nil {
+		rider = cmp.Or(board.RepeatedReport(m.state, c, rider), rider)
+	}
+	if rider != nil && m.state.HasBudgets(c.Board) { // the grants that the command causes must see what was spent
+		if spent := attemptinfo.OnlyCounts(rider); spent != nil {
 			m.report(c, spent)
 		}
 	}
-	r := m.onBoard(c)
-	if c.WithReport != nil {
-		m.report(c, attempts.RiderOf(m.state, c))
+	r := m.onBoardOrReportAgain(c)
+	if rider != nil {
+		m.report(c, attempts.RiderOf(m.state, c, rider))
 	}
 	m.introduce(c, r)
 	return r
 }
 
+// onBoardOrReportAgain is onBoard, except that a repeated report runs again in a harmless form. The board does not remember
+// which of its attempts were refused, and finds that out anew.
+func (m *machine) onBoardOrReportAgain(c *boardpb.Command) *boardpb.Result {
+	if o := c.GetReport(); o != nil {
+		if rest := board.RepeatedReport(m.state, c, o); rest != nil {
+			return m.report(c, rest)
+		}
+	}
+	return m.onBoard(c)
+}
+
 // report stores a report that came with a command.
-func (m *machine) report(c *boardpb.Command, o *boardpb.Report) {
-	m.onBoard(&boardpb.Command{Board: c.Board, Actor: c.Actor, Incarnation: c.Incarnation, Entropy: c.Entropy, Op: &boardpb.Command_Report{Report: o}})
+func (m *machine) report(c *boardpb.Command, o *boardpb.Report) *boardpb.Result {
+	return m.onBoard(&boardpb.Command{Board: c.Board, Actor: c.Actor, Incarnation: c.Incarnation, Entropy: c.Entropy, Op: &boardpb.Command_Report{Report: o}})
 }
 
 // deliver completes an answer for whoever waits for it, or returns nil if nobody does.

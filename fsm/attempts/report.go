@@ -250,13 +250,13 @@ func valuesOf(item *boardpb.ItemCounts, generation uint64) []float64 {
 	return item.Attempts[at].Values
 }
 
-// RiderOf returns the report that is attached to a command. The sender marks it as the last because it expects the
+// RiderOf returns what to store of the report that is attached to a command. The sender marks it as the last because it expects the
 // command to end the attempt. RiderOf clears that mark for an attempt that is still under review, whose log goes on.
-func RiderOf(s *state.State, c *boardpb.Command) *boardpb.Report {
-	rider := c.WithReport
+func RiderOf(s *state.State, c *boardpb.Command, attached *boardpb.Report) *boardpb.Report {
+	rider := attached
 	for i, a := range rider.Attempts {
 		if a.GetLast() && s.UnderReview(c.Board, a.Key, a.Generation) {
-			if rider == c.WithReport {
+			if rider == attached {
 				rider = proto.CloneOf(rider)
 			}
 			rider.Attempts[i].Last = false

@@ -17,6 +17,12 @@ type leveled interface{ AtLevel(level uint32) bool }
 
 // Rules that ended with level 7.
 
+// LoopsShareNews tells whether a loop has no read position in the news, so that only one loop of a name hears each piece.
+func LoopsShareNews(in leveled) bool { return !in.AtLevel(state.Level7) }
+
+// repeatsRestateReports tells whether the repeat of a command stores the progress and totals of its reports again.
+func repeatsRestateReports(in leveled) bool { return !in.AtLevel(state.Level7) }
+
 // resumedWaitsNeedNoRoom tells whether an interrupted wait takes in any number of items when its job asks again.
 func resumedWaitsNeedNoRoom(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 

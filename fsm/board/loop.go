@@ -84,6 +84,9 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 		TtlMs: ttl, OpenedTMs: x.T(), OpenedWallMs: x.Wall(), LastTMs: x.T(), CheckTMs: x.T() + ttl,
 		Floor: 1, State: active, Process: o.Process,
 	}
+	if !LoopsShareNews(x) {
+		l.NewsRev = x.NewsPosition(principal)
+	}
 	x.PutLoop(l)
 	attempts.LoopOpened(x, l)
 	markPresent(x, principal)

@@ -17,6 +17,7 @@ import (
 // constant: the operation that moves read positions.
 var markReadOp = newOp(operation[*boardpb.MarkRead]{level: state.Level3, role: writers, reach: noKeys[*boardpb.MarkRead], apply: markRead,
 	usesLevel4: func(o *boardpb.MarkRead) bool { return len(o.GetMessages())+len(o.GetHeld()) > 0 || o.GetJob() != nil },
+	usesLevel7: func(o *boardpb.MarkRead) bool { return o.GetLoop() != "" },
 	check: func(o *boardpb.MarkRead) *boardpb.Result {
 		if len(o.Held) > leaseinfo.MaxMarkedAttempts {
 			return bad("held", "%d attempts, at most %d", len(o.Held), leaseinfo.MaxMarkedAttempts)
@@ -74,6 +75,11 @@ func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 	}
 	for _, w := range positions {
 		x.PutWatermark(w)
+	}
+	if l := x.Loop(o.Loop); l.GetPrincipal() == Caller(x) && rev > l.GetNewsRev() {
+		l = state.CloneLoop(l)
+		l.NewsRev = rev
+		x.PutLoop(l)
 	}
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }

@@ -58,6 +58,10 @@ func report(x *state.Txn, o *boardpb.Report) *boardpb.Result {
 	if !x.Settings().GetKeepLogs() {
 		out.Field = boardpb.FieldLogsOff
 	}
+	if x.Command().IdempotencyKey != "" && !repeatsRestateReports(x) {
+		// RepeatedReport asks only whether the key is known, so neither the body nor the refusals are kept.
+		Remember(x, out, [16]byte{})
+	}
 	for _, a := range o.Attempts {
 		r := firstBad(checkAttemptReport(a), Admit(x.Cluster(), x.Command().Actor, Reach{Board: x.BoardName(), Keys: []string{a.GetKey()}}))
 		if r == nil {
@@ -72,6 +76,38 @@ func report(x *state.Txn, o *boardpb.Report) *boardpb.Result {
 		}
 	}
 	return out
+}
+
+// RepeatedReport returns nil unless the command c is a repeat or a late copy. It then returns what may still be stored of o,
+// which is c's own report or one that is attached to it. The first copy has stored o, and newer reports may have followed.
+func RepeatedReport(s *state.State, c *boardpb.Command, o *boardpb.Report) *boardpb.Report {
+	isOpen := s.BoardExists(c.Board) && !s.Paused(c.Board)
+	if !isOpen || repeatsRestateReports(s) {
+		return nil
+	}
+	x := s.BeginTxn(c.Board, c)
+	if !isRepeat(x, c) {
+		return nil
+	}
+	rest := &boardpb.Report{Attempts: slices.Clone(o.Attempts)}
+	for i, a := range rest.Attempts {
+		if checkAttemptReport(a) == nil { // a malformed one gets its refusal again
+			rest.Attempts[i] = attempts.Repeated(x, a)
+		}
+	}
+	return rest
+}
+
+// isRepeat tells whether the board has answered a command with this identity, or one that has replaced it.
+func isRepeat(x *state.Txn, c *boardpb.Command) bool {
+	switch {
+	case c.Seq > 0:
+		return c.Seq < x.Loop(c.Loop).GetFloor() || remembered(x, c) != nil
+	case c.IdempotencyKey == "":
+		return false
+	}
+	k := remembered(x, c)
+	return k != nil && x.T() < k.KeptTMs+state.IdemKeptMs || superseded(x, c, laneOf(x, c)) != nil
 }
 
 // noteEnding tells package attempts how a held lease is about to end, and whether the worker may be at fault.

@@ -749,6 +749,8 @@ func (x *AttemptReport) GetRejected() bool {
 
 // Report stores news of attempts. It needs no loop and no identity, takes no rev and makes no event. The answer is ok,
 // with the field logs_off if the board keeps no output. Its results are the refusals of single reports, each with its key.
+// If it has an idempotency key, or is attached to a command with an identity, a repeat sets no progress and lowers no total
+// (feature level 7).
 type Report struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Attempts      []*AttemptReport       `protobuf:"bytes,1,rep,name=attempts,proto3" json:"attempts,omitempty"` // 1 to 1,024, with at most 512 KiB of output

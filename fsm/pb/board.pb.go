@@ -13596,6 +13596,7 @@ type Loop struct {
 	Untold        []*Ended               `protobuf:"bytes,19,rep,name=untold,proto3" json:"untold,omitempty"`                                 // at most 1,024; 64 at feature level 1
 	Process       *Process               `protobuf:"bytes,20,opt,name=process,proto3" json:"process,omitempty"`                               // feature level 4
 	HeldTogether  string                 `protobuf:"bytes,21,opt,name=held_together,json=heldTogether,proto3" json:"held_together,omitempty"` // once it has held two items at a time: a pattern that covers those and all that it has had since (feature level 7)
+	NewsRev       uint64                 `protobuf:"varint,22,opt,name=news_rev,json=newsRev,proto3" json:"news_rev,omitempty"`               // its own read position in the news, which begins as that of its principal (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13775,6 +13776,13 @@ func (x *Loop) GetHeldTogether() string {
 		return x.HeldTogether
 	}
 	return ""
+}
+
+func (x *Loop) GetNewsRev() uint64 {
+	if x != nil {
+		return x.NewsRev
+	}
+	return 0
 }
 
 // Wait is a claim that waits for what is in its way (SPEC LS-16), or a loop that waits for news (SM-40).
@@ -19970,7 +19978,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\awall_ms\x18\x05 \x01(\x03R\x06wallMs\x12\x19\n" +
 	"\btold_seq\x18\x06 \x01(\x04R\atoldSeq\x12\x19\n" +
 	"\btold_key\x18\a \x01(\tR\atoldKey\x12\x10\n" +
-	"\x03rev\x18\b \x01(\x04R\x03rev\"\xa5\x05\n" +
+	"\x03rev\x18\b \x01(\x04R\x03rev\"\xc0\x05\n" +
 	"\x04Loop\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x14\n" +
@@ -19996,7 +20004,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05holds\x18\x12 \x01(\rR\x05holds\x121\n" +
 	"\x06untold\x18\x13 \x03(\v2\x19.raftboard.board.v1.EndedR\x06untold\x125\n" +
 	"\aprocess\x18\x14 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\x12#\n" +
-	"\rheld_together\x18\x15 \x01(\tR\fheldTogether\"\xa5\x04\n" +
+	"\rheld_together\x18\x15 \x01(\tR\fheldTogether\x12\x19\n" +
+	"\bnews_rev\x18\x16 \x01(\x04R\anewsRev\"\xa5\x04\n" +
 	"\x04Wait\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12/\n" +
 	"\x05claim\x18\x02 \x01(\v2\x19.raftboard.board.v1.ClaimR\x05claim\x121\n" +

@@ -782,6 +782,7 @@ type MarkRead struct {
 	Messages       []uint64               `protobuf:"varint,3,rep,packed,name=messages,proto3" json:"messages,omitempty"`                            // single messages that were read ahead of the position; at most 64 (feature level 4)
 	Job            *AttemptRef            `protobuf:"bytes,4,opt,name=job,proto3" json:"job,omitempty"`                                              // as in InboxAnswer: the messages are marked for this job (feature level 4)
 	Held           []*AttemptRef          `protobuf:"bytes,5,rep,name=held,proto3" json:"held,omitempty"`                                            // as in InboxAnswer: and for these attempts; at most 200 (feature level 4)
+	Loop           string                 `protobuf:"bytes,6,opt,name=loop,proto3" json:"loop,omitempty"`                                            // as in NewsAnswer: through_rev also moves the position of this loop (feature level 7)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -849,6 +850,13 @@ func (x *MarkRead) GetHeld() []*AttemptRef {
 		return x.Held
 	}
 	return nil
+}
+
+func (x *MarkRead) GetLoop() string {
+	if x != nil {
+		return x.Loop
+	}
+	return ""
 }
 
 // Message is never changed.
@@ -1793,14 +1801,15 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
-	"generation\"\xd6\x01\n" +
+	"generation\"\xea\x01\n" +
 	"\bMarkRead\x12'\n" +
 	"\x0fthrough_message\x18\x01 \x01(\x04R\x0ethroughMessage\x12\x1f\n" +
 	"\vthrough_rev\x18\x02 \x01(\x04R\n" +
 	"throughRev\x12\x1a\n" +
 	"\bmessages\x18\x03 \x03(\x04R\bmessages\x120\n" +
 	"\x03job\x18\x04 \x01(\v2\x1e.raftboard.board.v1.AttemptRefR\x03job\x122\n" +
-	"\x04held\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttemptRefR\x04held\"\xb4\x04\n" +
+	"\x04held\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttemptRefR\x04held\x12\x12\n" +
+	"\x04loop\x18\x06 \x01(\tR\x04loop\"\xb4\x04\n" +
 	"\aMessage\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x16\n" +
 	"\x06parent\x18\x02 \x01(\x04R\x06parent\x122\n" +

@@ -256,6 +256,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"QueueSet":         10,
 	"RetryItems":       5,
 	"Loop":             21,
+	"MarkRead":         6,
 	"Retries":          10,
 	"ScheduleProgress": 7,
 	"Selection":        8,

@@ -175,6 +175,9 @@ func (b *Board) ReadPositions(name string) (message, rev uint64) {
 	return inbox.GetSequence(), news.GetVersion()
 }
 
+// NewsPosition returns the rev up to which a name has read its news.
+func (x *Txn) NewsPosition(name string) uint64 { return x.Watermark(newsReader, name, 0).GetVersion() }
+
 // ReadAhead lists the messages that a name has read although they come after its read position. Do not change the list.
 func (b *Board) ReadAhead(name string) []uint64 {
 	inbox, _ := watermarkTable.in(b.published).get(watermarkKey(inboxReader, name, 0), b.at)

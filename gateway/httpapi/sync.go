@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"raftboard/client/jsonform"
+	"raftboard/client/keynames"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 )
@@ -99,7 +100,7 @@ func syncWorker(q *request, in *syncInput) (jsonform.Object, error) {
 	return o, nil
 }
 
-// sendReports stores the parts that only report. They need no idempotency key, because a report states totals and offsets.
+// sendReports stores the parts that only report.
 func (q *request) sendReports(parts []syncPart) error {
 	var reporting []*syncPart
 	var reports []lease.Report
@@ -111,7 +112,7 @@ func (q *request) sendReports(parts []syncPart) error {
 	if len(reports) == 0 {
 		return nil
 	}
-	results, logsOff, err := lease.SendReportsApart(q.r.Context(), q.board, reports)
+	results, logsOff, err := lease.SendReportsApart(q.r.Context(), q.board, keynames.BranchSubkey(q.idempotencyKey, "reports"), reports)
 	for i, res := range results {
 		reporting[i].result, reporting[i].logsOff = res, logsOff
 	}

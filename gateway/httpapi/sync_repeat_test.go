@@ -199,3 +199,46 @@ func TestARepeatGetsItsOutcomesAfterItsLoopHasEnded(t *testing.T) {
 			want(`{"parts":[{"outcome":"ok"},{"outcome":"ok","claims":null,"no_more":{"status":409}}]}`)
 	})
 }
+
+func TestALateCopyOfASyncLeavesNewerProgressAndTotals(t *testing.T) {
+	t.Parallel()
+	const counts = `"counts":{"pages":1,"usd":1},"rising":["usd"]`
+	const old = `"report":{"progress":"old",` + counts + `,"output":[{"offset":0,"text":"a"}]}`
+	for name, members := range map[string]string{
+		"report":         old,
+		"step":           `"steps":{"steps":[{"name":"plan","value":1}],` + counts + `}`,
+		"refused ending": `"complete":{"cites":["facts/none@1"],` + old + `}`,
+	} {
+		for _, newerKey := range []string{laneKey(3), "Idempotency-Key: other"} {
+			t.Run(name, func(t *testing.T) {
+				run(t, func(_ *testing.T, c *session) {
+					c.postNumbered(0, 1)
+					s := newSyncer(c, 1)
+					held := s.claimAll()[0]
+					s.send(leasePart(held, members))
+					c.call(200, "POST /claims/"+held+"/add", `{"counts":{"usd":10}}`)
+					const newer = `"report":{"progress":"new","counts":{"pages":2,"usd":2},"rising":["usd"],"output":[{"offset":0,"text":"ab"}]}`
+					c.call(200, "POST /sync", syncBody(leasePart(held, newer), stepPart(held, "next", "2")), newerKey)
+
+					c.call(0, "POST /sync", syncBody(leasePart(held, members)), laneKey(2))
+					c.call(200, "GET /logs?key=claims/0", "").want(`{"attempts":[{"progress":"new","counts":{"pages":2,"usd":12},"printed_bytes":2}]}`)
+				})
+			})
+		}
+	}
+}
+
+func TestARepeatedSyncGetsTheRefusalsOfItsReports(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.postNumbered(0, 2)
+		s := newSyncer(c, 2)
+		held := s.claimAll()
+		parts := []string{leasePart(held[0], `"report":{"progress":"a\u0000"}`), leasePart(held[1], `"report":{"progress":"a"}`),
+			leasePart(held[1], `"report":{"progress":"b"}`)}
+		const outcomes = `{"parts":[{"code":"bad_encoding"},{"outcome":"ok"},{"outcome":"ok"}]}`
+		s.send(parts...).want(outcomes)
+		c.call(200, "POST /sync", syncBody(parts...), laneKey(s.sent)).want(outcomes)
+		c.call(200, "GET /logs?key=claims/1", "").want(`{"attempts":[{"progress":"b"}]}`)
+	})
+}

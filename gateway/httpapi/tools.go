@@ -41,7 +41,7 @@ func (t tools) list(q *request, in *listToolsInput) (jsonform.Object, error) {
 type runToolInput struct {
 	Name    string   `path:"name"`
 	Input   verbatim `body:"input" doc:"The input that the model gave. The tool tells the model what is wrong with it."`
-	NewsRev *uint64  `query:"news_rev" doc:"The news_rev of your last answer, if several agents share your name. The default is the read position of that name."`
+	NewsRev *uint64  `query:"news_rev" doc:"The news_rev of your last answer, if you keep your own position. The default is that of your agent or loop, or else that of your name."`
 	Lease   *string  `query:"lease" doc:"For bb_post with to: the handle of the job whose model makes the call. It posts only while you hold that lease."`
 	Call    string   `query:"call" doc:"With lease: as in POST /items, so that a later attempt of the job posts nothing twice."`
 	During  []string `query:"during" doc:"With call: as in POST /items."`

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"raftboard/client"
+	"raftboard/client/keynames"
 	"raftboard/fsm/attemptinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/inprocess"
@@ -22,12 +23,16 @@ type Report struct {
 // SendReports stores reports in one commit, and returns an answer for each. logsOff says that the board
 // is set to store no output.
 func SendReports(ctx context.Context, b *client.Board, reports []Report) (results []*boardpb.Result, logsOff bool, err error) {
+	return sendReports(ctx, b, "", reports)
+}
+
+func sendReports(ctx context.Context, b *client.Board, key string, reports []Report) (results []*boardpb.Result, logsOff bool, err error) {
 	const ending = false
 	attempts, err := placeLogs(ctx, b, reports, ending)
 	if err != nil {
 		return nil, false, err
 	}
-	res, err := b.Report(ctx, attempts...)
+	res, err := b.Do(ctx, &boardpb.Command{IdempotencyKey: key, Op: &boardpb.Command_Report{Report: &boardpb.Report{Attempts: attempts}}})
 	if err != nil {
 		return nil, false, err
 	}
@@ -43,10 +48,11 @@ func SendReports(ctx context.Context, b *client.Board, reports []Report) (result
 }
 
 // SendReportsApart is SendReports for reports that need not fit into one command, and of which several may name the same lease.
-func SendReportsApart(ctx context.Context, b *client.Board, reports []Report) (results []*boardpb.Result, logsOff bool, err error) {
-	for len(reports) > 0 {
+// The idempotency key keeps a late copy of the request from undoing newer reports.
+func SendReportsApart(ctx context.Context, b *client.Board, key string, reports []Report) (results []*boardpb.Result, logsOff bool, err error) {
+	for ; len(reports) > 0; key = keynames.NextSubkey(key) {
 		n := fitInOneCommand(reports)
-		some, off, err := SendReports(ctx, b, reports[:n])
+		some, off, err := sendReports(ctx, b, key, reports[:n])
 		if refusal := FinalRefusal(err); refusal != nil {
 			some = slices.Repeat([]*boardpb.Result{refusal}, n)
 		} else if err != nil {

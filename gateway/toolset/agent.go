@@ -21,7 +21,7 @@ type Agent struct {
 	Principal string // "": the cluster is asked when a tool needs it
 	Keeper    Keeper // nil: the model extends its leases itself
 
-	Listener *Listener     // nil: the read positions that the board stores for the principal apply
+	Listener *Listener     // nil: the read positions that the board stores for the loop and the principal apply
 	NewsRev  *uint64       // without a Listener: the caller's own position in the news, which a call moves
 	Depths   *Depths       // nil: the board is asked each time
 	Dir      string        // the agent's working directory, if it is on this machine; "": paths are locked as they are

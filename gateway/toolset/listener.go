@@ -14,9 +14,9 @@ import (
 // for seconds, until both the agent's Keeper and the board have reported the loss.
 const maxToldLosses = 4096
 
-// Listener remembers what one live session has been told. The board stores how far the news and the inbox have been
-// read, but only once for each name, so without a Listener, only the first of several sessions that share a name hears
-// of something. The zero value is ready for use, and starts from the stored positions.
+// Listener remembers what one live session has been told. The board stores how far the inbox has been read
+// only once for each name, so without a Listener, only the first of several sessions that share a name gets
+// a message. The zero value is ready for use, and starts from the stored positions.
 type Listener struct {
 	mu          sync.Mutex
 	incarnation string             // identifies the board to which the positions belong

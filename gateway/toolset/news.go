@@ -113,7 +113,7 @@ func (a *Agent) takeNews(ctx context.Context, read *newsRead, restartTimeout fun
 		if !answer.Fresh {
 			return answer
 		}
-		switch _, err := read.board.MarkRead(ctx, 0, read.at.Rev); { // 0 leaves the position in the inbox as it is
+		switch _, err := read.board.MarkNewsRead(ctx, answer, read.at.Rev); {
 		case a.Listener != nil: // the Listener has moved its own position, whatever the board answered
 		case keepsNoPosition(err): // leave out the news that is told only once, or every answer would repeat it
 			return &wirepb.NewsAnswer{Unread: answer.Unread, Senders: answer.Senders, Lost: answer.Lost}
@@ -131,6 +131,7 @@ func (a *Agent) newsOptions(ctx context.Context) (opts client.NewsOptions) {
 	opts = a.Listener.positions()
 	opts.AfterRev = cmp.Or(opts.AfterRev, a.NewsRev)
 	opts.Loop, opts.Job = a.loopID(ctx), a.job()
+	opts.OfLoop = a.Listener == nil
 	if opts.Job == nil {
 		opts.HeldBy = opts.Loop
 	}

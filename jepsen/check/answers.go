@@ -160,6 +160,9 @@ type identity struct {
 
 func identityOf(r *history.Applied) identity {
 	c := cmp.Or(r.Batch, r).Command
+	if c.GetReport() != nil { // a repeat runs again, and its key only keeps it from undoing newer reports
+		return identity{}
+	}
 	if c.Seq > 0 {
 		return identity{board: c.Board, loop: c.Loop, seq: c.Seq, step: r.Step}
 	}

@@ -240,6 +240,7 @@ type NewsQuery struct {
 	ReadAhead     []uint64               `protobuf:"varint,5,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"`         // with after_message, as in InboxQuery
 	Job           *pb.AttemptRef         `protobuf:"bytes,6,opt,name=job,proto3" json:"job,omitempty"`                                              // as in InboxQuery
 	HeldBy        string                 `protobuf:"bytes,7,opt,name=held_by,json=heldBy,proto3" json:"held_by,omitempty"`                          // likewise
+	OfLoop        bool                   `protobuf:"varint,8,opt,name=of_loop,json=ofLoop,proto3" json:"of_loop,omitempty"`                         // the read position in the news is that of loop, if it has one, and not that of the name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -323,6 +324,13 @@ func (x *NewsQuery) GetHeldBy() string {
 	return ""
 }
 
+func (x *NewsQuery) GetOfLoop() bool {
+	if x != nil {
+		return x.OfLoop
+	}
+	return false
+}
+
 type NewsAnswer struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Fresh           bool                   `protobuf:"varint,1,opt,name=fresh,proto3" json:"fresh,omitempty"`                                     // something below happened after after_rev. Without it, only unread can be set
@@ -338,6 +346,7 @@ type NewsAnswer struct {
 	ReadAhead       []uint64               `protobuf:"varint,11,rep,packed,name=read_ahead,json=readAhead,proto3" json:"read_ahead,omitempty"` // the messages behind after_message that count as read
 	Invalidated     []*InvalidatedSource   `protobuf:"bytes,12,rep,name=invalidated,proto3" json:"invalidated,omitempty"`                      // the first 20
 	MoreInvalidated uint32                 `protobuf:"varint,13,opt,name=more_invalidated,json=moreInvalidated,proto3" json:"more_invalidated,omitempty"`
+	Loop            string                 `protobuf:"bytes,14,opt,name=loop,proto3" json:"loop,omitempty"` // with of_loop: the loop, if it has a read position, which MarkRead can then move
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -461,6 +470,13 @@ func (x *NewsAnswer) GetMoreInvalidated() uint32 {
 		return x.MoreInvalidated
 	}
 	return 0
+}
+
+func (x *NewsAnswer) GetLoop() string {
+	if x != nil {
+		return x.Loop
+	}
+	return ""
 }
 
 // InvalidatedSource is an invalidated record that the caller has relied on, directly or through others.
@@ -1071,7 +1087,7 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\x04more\x18\x02 \x01(\rR\x04more\x12!\n" +
 	"\fread_through\x18\x03 \x01(\x04R\vreadThrough\x120\n" +
 	"\x03job\x18\x04 \x01(\v2\x1e.raftboard.board.v1.AttemptRefR\x03job\x122\n" +
-	"\x04held\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttemptRefR\x04held\"\x8e\x02\n" +
+	"\x04held\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttemptRefR\x04held\"\xa7\x02\n" +
 	"\tNewsQuery\x12 \n" +
 	"\tafter_rev\x18\x01 \x01(\x04H\x00R\bafterRev\x88\x01\x01\x12(\n" +
 	"\rafter_message\x18\x02 \x01(\x04H\x01R\fafterMessage\x88\x01\x01\x12\x12\n" +
@@ -1080,10 +1096,11 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\n" +
 	"read_ahead\x18\x05 \x03(\x04R\treadAhead\x120\n" +
 	"\x03job\x18\x06 \x01(\v2\x1e.raftboard.board.v1.AttemptRefR\x03job\x12\x17\n" +
-	"\aheld_by\x18\a \x01(\tR\x06heldByB\f\n" +
+	"\aheld_by\x18\a \x01(\tR\x06heldBy\x12\x17\n" +
+	"\aof_loop\x18\b \x01(\bR\x06ofLoopB\f\n" +
 	"\n" +
 	"_after_revB\x10\n" +
-	"\x0e_after_message\"\xf8\x03\n" +
+	"\x0e_after_message\"\x8c\x04\n" +
 	"\n" +
 	"NewsAnswer\x12\x14\n" +
 	"\x05fresh\x18\x01 \x01(\bR\x05fresh\x12\x16\n" +
@@ -1100,7 +1117,8 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\n" +
 	"read_ahead\x18\v \x03(\x04R\treadAhead\x12A\n" +
 	"\vinvalidated\x18\f \x03(\v2\x1f.raftboard.v1.InvalidatedSourceR\vinvalidated\x12)\n" +
-	"\x10more_invalidated\x18\r \x01(\rR\x0fmoreInvalidated\"N\n" +
+	"\x10more_invalidated\x18\r \x01(\rR\x0fmoreInvalidated\x12\x12\n" +
+	"\x04loop\x18\x0e \x01(\tR\x04loop\"N\n" +
 	"\x11InvalidatedSource\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x17\n" +

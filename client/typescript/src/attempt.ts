@@ -196,7 +196,7 @@ export class Attempt {
   }
 
   /**
-   * A tool's answer also tells what is new on the board. The board keeps only one read position for all jobs that run under one name,
+   * A tool's answer also tells what is new on the board. The board's read position belongs to a loop, which is older than the job,
    * so each attempt tracks its own, and sends it as news_rev.
    */
   async callTool(path: string, call: Call): Promise<Answer> {

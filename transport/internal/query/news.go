@@ -24,6 +24,7 @@ type news struct {
 	name, loop string
 	caller     caller
 	afterRev   uint64
+	reader     string // the loop whose own read position applies, or "" for that of the name
 	inbox      *transcript.InboxReader
 	wholeBoard bool // the caller's credential is not limited to some keys
 }
@@ -31,6 +32,9 @@ type news struct {
 func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 	n := news{b: b, name: state.Principal(actor), loop: q.Loop, wholeBoard: board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Whole: true}) == nil}
 	_, n.afterRev = b.ReadPositions(n.name)
+	if l := b.Loop(q.Loop); q.OfLoop && l.GetPrincipal() == n.name && !board.LoopsShareNews(b) {
+		n.reader, n.afterRev = l.Id, l.NewsRev
+	}
 	n.inbox = transcript.NewInboxReader(b, transcript.InboxQuery{Name: n.name, After: q.AfterMessage, ReadAhead: &q.ReadAhead, Loop: q.Loop, Job: q.Job, HeldBy: q.HeldBy})
 	n.caller = callerOf(b, n.name, n.inbox.Job)
 	if q.AfterRev != nil {
@@ -40,7 +44,7 @@ func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 }
 
 func (n news) answer() *wirepb.NewsAnswer {
-	out := &wirepb.NewsAnswer{Fresh: n.isFresh(), Lost: n.lost(), AfterRev: n.afterRev, AfterMessage: n.inbox.After, ReadAhead: n.inbox.Ahead}
+	out := &wirepb.NewsAnswer{Fresh: n.isFresh(), Lost: n.lost(), AfterRev: n.afterRev, Loop: n.reader, AfterMessage: n.inbox.After, ReadAhead: n.inbox.Ahead}
 	if sources := n.invalidatedSources(n.afterRev); len(sources) > 0 {
 		named := min(len(sources), newsNamed)
 		out.Fresh, out.Invalidated, out.MoreInvalidated = true, sources[:named], uint32(len(sources)-named)

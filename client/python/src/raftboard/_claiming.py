@@ -514,7 +514,7 @@ class _AgentInLoop:
 
     claim: Claim
     began_rev: int  # The newest revision that the client had seen when the job began.
-    # The job has seen the news up to this revision. The client keeps it, since the board keeps only one for each name.
+    # The job has seen the news up to this revision. The client keeps it, since the job's loop is older than the job.
     news_rev: int = 0
 
     async def news_position(self) -> int:
