@@ -1,12 +1,15 @@
 """What a new user's first guess gets: the right result, or a message that names the fix."""
 
+import asyncio
 import copy
 import re
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+from functools import wraps
 
 import pytest
 
-from raftboard import Error, Item
+from raftboard import Error, Item, connect_async
 from raftboard._advisor import Advisor
 
 
@@ -67,3 +70,30 @@ def test_a_pattern_that_finds_nothing_names_the_items_below_it(pattern, board, c
     assert [message.partition(",")[0] for message in caplog.messages] == ["claims/deep is a single key"] * (
         "*" not in pattern
     )
+
+
+@pytest.mark.parametrize("function", [None, "summarize", lambda: 1, lambda lease, model: 1])
+def test_a_function_that_cannot_be_a_job_costs_no_attempt(function, board, options):
+    board.post("claims/a", 1)
+    for client, run in (board, str), (connect_async(**options), asyncio.run):
+        with pytest.raises(TypeError, match="a function of one argument"):
+            run(client.work("claims/*", function, until_empty=True, max_attempts=1))
+        with pytest.raises(TypeError, match="a function of one argument"):
+            run(client.work_batch("claims/*", function, size=2, until_empty=True, max_attempts=1))
+    with board.claim("claims/a") as lease:
+        assert lease.generation == 1
+
+
+def test_a_decorator_may_supply_the_other_arguments_of_a_job(board):
+    def job(lease, factor):
+        return lease.input * factor
+
+    board.post("claims/a", 2)
+    board.work("claims/*", wraps(job)(lambda lease: job(lease, 3)), until_empty=True)
+    assert board.result("claims/a") == 6
+
+
+@pytest.mark.parametrize("delay", [-1, 90_000, float("nan"), "30s", timedelta(seconds=30)])
+def test_a_bad_retry_after_is_refused_before_a_job_has_failed(delay, board):
+    with pytest.raises((TypeError, ValueError), match=r"retry_after .* seconds"):
+        board.work("claims/*", str, until_empty=True, retry_after=delay)

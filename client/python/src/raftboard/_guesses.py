@@ -14,7 +14,7 @@ C = TypeVar("C", bound=type)
 F = TypeVar("F", bound=Callable[..., Any])
 
 MAX_LISTED = 40
-_DURATIONS = frozenset(("wait", "timeout", "ttl", "delay", "time_limit", "drain_timeout"))
+_DURATIONS = frozenset(("wait", "timeout", "ttl", "delay", "time_limit", "drain_timeout", "retry_after"))
 _EVERYDAY_CALLS = (
     "get(key), set(key, value), mutate(key, function), append(key, value), entries(pattern), delete_all(pattern), "
     "watch(pattern), search(text), lock(name), post_to(queue, value), post_and_wait(queue, value), "

@@ -8,6 +8,7 @@ A *loop* is a session on the board, which holds a slot's leases. A *hold* is thi
 
 import asyncio
 import concurrent.futures
+import inspect
 import threading
 from abc import ABC, abstractmethod
 from collections import Counter
@@ -24,6 +25,7 @@ from ._advisor import Advisor
 from ._attachments import Outage, excuse_full_disk, find_kept_output, keep_refused, store_failed, store_outputs
 from ._causes import (
     FILES_RETRY_AFTER,
+    MAX_RETRY_AFTER,
     NoRoomOnDisk,
     StopWork,
     describe,
@@ -87,6 +89,7 @@ class WorkOptions:
     @classmethod
     def from_arguments(cls, arguments: Mapping[str, Any]) -> Self:
         """Pick the options by name from the `locals()` of a method that has a parameter for each."""
+        check_function(arguments["function"])
         return cls(**{field.name: arguments[field.name] for field in fields(cls)})
 
     def check(self) -> None:
@@ -94,8 +97,21 @@ class WorkOptions:
             raise ValueError("concurrency must be 1 or more")
         if not (self.drain_timeout or 0) >= 0:  # This also refuses NaN.
             raise ValueError("drain_timeout must be 0 or more seconds")
+        if not 0 <= (self.retry_after or 0) <= MAX_RETRY_AFTER:  # The board would say so only once a job has failed.
+            raise ValueError(f"retry_after must be from 0 to {MAX_RETRY_AFTER} seconds")
         check_hidden(self.hidden)
         check_retry_for(self.retry_for, self.max_attempts, self.retry_after)
+
+
+def check_function(function: Callable[..., object]) -> None:
+    """Refuse a job that cannot be called, because it would park every item of the queue."""
+    if hasattr(function, "__wrapped__"):  # A decorator may supply arguments that the signature still shows.
+        return
+    try:
+        with suppress(ValueError):  # Some built-in functions have no signature.
+            inspect.signature(function).bind(None)
+    except TypeError as error:
+        raise TypeError(f"a job is a function of one argument, its lease or its batch of leases: {error}") from None
 
 
 def check_retry_for(seconds: float | None, max_attempts: int | None, retry_after: float | None) -> None:
