@@ -4,7 +4,6 @@ import asyncio
 import os
 import re
 import subprocess
-import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import PureWindowsPath
 from urllib.parse import unquote
@@ -13,7 +12,6 @@ import pytest
 from cluster import ROOT
 from refusals import not_granted, refused
 from systems import needs_links, needs_shell
-from test_attempts import eventually
 
 import raftboard
 
@@ -197,50 +195,6 @@ def test_a_message_comes_again_until_the_loop_has_handled_it(board, bob, caplog)
             assert 1 / (22 - int(message.text.removeprefix("@bob ")))
     assert [(message.sender, message.text) for message in bob.inbox()] == [("alice", f"@bob {n}") for n in (22, 23, 24)]
     assert list(bob.inbox(wait=0.05)) == []
-
-
-def test_a_quick_loop_marks_its_messages_together(board, bob, relay):
-    def hold_up_first_mark(request):
-        if b"/inbox/read" in request:
-            marks.append(request)
-            has_read_page.wait(10 if len(marks) == 1 else 0)
-        return True
-
-    marks, has_read_page = [], threading.Event()
-    sent = [bob.send("alice", str(n)).message for n in range(20)]
-    relay.on_answer = hold_up_first_mark
-    for message in relay.board.inbox():
-        if message.number == sent[-1]:
-            has_read_page.set()
-    assert 1 <= len(marks) <= 2
-    assert list(board.inbox()) == []
-
-
-def test_a_message_is_marked_while_the_loop_handles_the_next(board, bob, connect):
-    first, second, third = (board.send("bob", str(n)).message for n in range(3))
-    messages = bob.inbox()
-    assert [next(messages).number, next(messages).number] == [first, second]
-    later = connect(name="bob")
-    eventually(lambda: [message.number for message in later.inbox(peek=True)] == [second, third])
-
-
-def test_an_async_loop_that_breaks_gets_only_the_rest_again(board, options):
-    async def read_twice():
-        async with raftboard.connect_async(**options | {"name": "bob"}) as bob:
-            async for message in bob.inbox():
-                if message.number == sent[10]:
-                    break
-            return [message.number async for message in bob.inbox()]
-
-    sent = [board.send("bob", str(n)).message for n in range(15)]
-    assert asyncio.run(read_twice()) == sent[10:]
-
-
-def test_a_program_that_ends_in_the_loop_has_marked_what_it_handled(board, start_script):
-    sent = [board.send("bob", str(n)).message for n in range(15)]
-    reader = start_script(f"for message in board.inbox():\n    assert message.number < {sent[10]}", name="bob")
-    assert "AssertionError" in reader.communicate(timeout=60)[1]
-    assert [message.number for message in board.inbox(of="bob")] == sent[10:]
 
 
 def test_ask_returns_the_answer_and_a_late_one_arrives_as_news(board, bob):

@@ -153,7 +153,6 @@ class AgentCalls(SearchCalls):
         """Send a request as the agent of the caller's job if that has one, and otherwise as the client's agent."""
         hold = acting_job(self) if lease is None else lease._held
         if hold and hold.session is self._session and (agent := hold.agent):
-            await self._await_read_marks()
             return await self._run_for_job(agent.send(request))
         if lease is not None:
             raise ValueError("this is not the lease of a job that this client's worker is running: leave lease out")

@@ -114,13 +114,7 @@ class Client(Guiding):
         # As on the command line, a pattern that ends in a slash stands for all keys below it.
         if isinstance(pattern, str) and pattern.endswith("/"):
             request = replace(request, query=request.query | {"pattern": f"{pattern}**"})
-        await self._await_read_marks()
         return await self._run_for_job(self._session.send(request))
-
-    async def _await_read_marks(self) -> None:
-        """A call must not find a message unread that a loop over `inbox` has handled."""
-        for delivery in self._session.read_marks.copy():
-            await self._run.wait_for(delivery)
 
     async def _run_for_job(self, sending: Coro[T]) -> T:
         if not self._job:

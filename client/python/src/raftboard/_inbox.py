@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
 from typing import Protocol, Self
 
 from ._claiming import Grant, separate_job
@@ -12,7 +11,6 @@ from ._config import setting
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable, refused
 from ._holding import Hold, JobAgent
-from ._read_marks import ReadMarks
 from ._records import Object, Record, Result, millis
 from ._request import Request, get, post
 from ._watch import POLL_TIME
@@ -120,10 +118,6 @@ def _listener(client: Client, lease: _Attempt | None) -> JobAgent | None:
     return hold.agent if hold and hold.separate else None
 
 
-def _marking(whose: Object, through: int, news: int = 0) -> Request:
-    return replace(post("inbox/read", through=through, through_rev=news), query=whose)
-
-
 def _check_wait(wait: float) -> None:
     if not wait >= 0:
         raise ValueError("wait must be 0 or more seconds")
@@ -200,8 +194,7 @@ class InboxCalls(Client):
         """Iterate over your unread messages, the oldest first, until `wait` seconds pass without another.
 
         A message is marked as read when your loop asks for the next one. So after a crash, an exception
-        or a `break`, it comes again, unless you have passed it to `mark_read`. The mark is sent in the background,
-        so a process that is killed may also get those again that it handled in its last moments.
+        or a `break`, it comes again, unless you have passed it to `mark_read`.
 
         With `peek`, `after` or `of`, nothing is marked as read. `after` begins behind the message with that number,
         and includes messages that were read. `of` reads the inbox of another name.
@@ -211,25 +204,17 @@ class InboxCalls(Client):
         `mark_read` and `news` take `lease` too.
         """
         whose = _job(self, lease) if of is None else {"name": of}
-        if peek or after is not None or of is not None:
-            async for message in self._messages("inbox", {"after": after} | whose, wait):
-                yield message
-            return
-        marks = ReadMarks(self._session, partial(_marking, whose))
-        async for *others, last in self._pages("inbox", whose, wait):
-            for message in others:
-                yield message
-                marks.add(message.number)
-            yield last
-            # The loop waits for the mark of a page's last message, so that a refusal reaches the caller.
-            marks.drop_unsent()
-            await self._accepted(_marking(whose, last.number))
+        async for message in self._messages("inbox", {"after": after} | whose, wait):
+            yield message
+            if not peek and after is None and of is None:
+                await self.mark_read(message.number, lease=lease)
 
     async def mark_read(self, through: int = 0, *, news: int = 0, lease: _Attempt | None = None) -> Result:
         """Mark your messages as read up to the number `through`, or your news up to the revision `news`."""
         if news and (job := _listener(self, lease)):
             job.news_rev = max(job.news_rev, news)
-        return Result.parse(await self._accepted(_marking(_job(self, lease), through, news)))
+        request = replace(post("inbox/read", through=through, through_rev=news), query=_job(self, lease))
+        return Result.parse(await self._accepted(request))
 
     async def news(self, *, wait: float = 0, peek: bool = False, lease: _Attempt | None = None) -> News:
         """Return what has happened since the last call under your name, and wait if nothing has.
@@ -267,14 +252,10 @@ class InboxCalls(Client):
         return answer
 
     async def _messages(self, path: str, query: Object, wait: float) -> AsyncIterator[Message]:
-        async for page in self._pages(path, query, wait):
-            for message in page:
-                yield message
-
-    async def _pages(self, path: str, query: Object, wait: float) -> AsyncIterator[list[Message]]:
         _check_wait(wait)
         while rows := (await self._poll(path, query, wait, _has_messages))["messages"]:
-            yield [Message.parse(row) for row in rows]
+            for row in rows:
+                yield Message.parse(row)
             query = query | {"after": rows[-1]["message"]}
 
     async def _poll(self, path: str, query: Object, wait: float, enough: Callable[[Object], bool]) -> Object:

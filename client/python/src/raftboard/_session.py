@@ -87,7 +87,6 @@ class Session:
         self.unanswered_posts: dict[str, tuple[str, str]] = {}
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
-        self.read_marks: set[Future[None]] = set()  # Those that an inbox's loop has left to the background.
         self.ended_leases = EndedLeases(self._ask_for_ended_leases)
         self.young_leases = YoungLeases()
         self.reporter = Reporter(self.engine.loop, self._send_reports)
