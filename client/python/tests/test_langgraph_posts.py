@@ -99,6 +99,26 @@ def test_a_pool_posts_between_graphs(board, saver):
     assert posted(board) == ["after", "before"]
 
 
+def test_a_step_hands_its_client_to_a_pool_after_a_streamed_graph(board, saver):
+    def job(lease):
+        RUNS["stream"](saver, chain(lambda _: None).compile(saver))
+        lease.step("post", lambda: in_pool(lease.board.post_to, "claims/child", 1))
+        assert lease.attempt > 1
+
+    board.work("claims/a", job, max_attempts=2, **AGAIN)
+    assert posted(board) == [1]
+
+
+def test_the_client_of_a_step_around_a_graph_does_not_tell_a_pool_its_node(board, saver):
+    def job(lease):
+        clients = []
+        graph = chain(lambda _: {"log": [in_pool(clients[0].post_to, "claims/child", 1)]}).compile(saver)
+        updates = graph.stream(**saver.prepare("t", graph, INPUT))
+        lease.step("around", lambda: clients.append(lease.board) or list(updates))
+
+    assert "read lease.board in the node" in parked_for(board, job)[1]
+
+
 def test_a_named_child_of_a_pool_may_be_skipped_with_its_node(board, saver):
     def job(lease):
         def post(_):

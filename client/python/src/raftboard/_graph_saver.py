@@ -37,7 +37,7 @@ from ._graph_storage import (
 )
 from ._graph_values import KnownGraphs, Values, fingerprint
 from ._holding import Hold
-from ._job_context import current_hold
+from ._job_context import current_hold, steps_around_caller
 from ._records import Object
 
 P = ParamSpec("P")
@@ -129,7 +129,6 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         config = config or {}
         if hold := self._hold_of_caller():
             hold.steps.graph_runs[str(thread_id)] = hold.steps.graph_runs.get(str(thread_id), 0) + 1
-            hold.steps.running_graphs.add(str(thread_id))
         if isinstance(place, Steps):
             _known_threads[place.hold][name] = place.hold.workspace.files_of_result()
             wrote = await self._run(place.read(f"wrote-files/{name}"))
@@ -199,10 +198,12 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         self._graphs.add_callers()
         about, place = _about(config), self._place()
         # "__pregel_runtime" shows that a graph is running, and that this is no mere look at its state.
-        if isinstance(place, Steps) and "__pregel_runtime" in config["configurable"]:
+        is_running = "__pregel_runtime" in config["configurable"]
+        if is_running:
+            self._note_start(about["thread"])
+        if is_running and isinstance(place, Steps):
             config["configurable"][_LEASE] = id(place.hold)
             _holds[id(place.hold)] = place.hold
-            place.hold.steps.running_graphs.add(about["thread"])
             name = digest(about["thread"])
             if name not in _known_threads.get(place.hold, ()) and await self._newest(f"records/{name}", 1):
                 advice = f"resume it with saver.run({about['thread']!r}, graph, input), since invoke would start over"
@@ -363,6 +364,12 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
                 hold.unfit_values.append(error)
             raise
 
+    def _note_start(self, thread: str) -> None:
+        """Keep the job's pools from posting without a node, if a later attempt would resume this graph."""
+        hold = self._hold_of_caller()
+        if hold and (not self._prefix or thread in hold.steps.graph_runs):
+            hold.steps.running_graphs[thread] = steps_around_caller(hold)
+
     @contextmanager
     def _noting_end(self, thread_id: object) -> Iterator[None]:
         """Let the job's pools post again after the block, when they can no longer be working for a node."""
@@ -370,7 +377,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             yield
         finally:
             if hold := self._hold_of_caller():
-                hold.steps.running_graphs.discard(str(thread_id))
+                hold.steps.running_graphs.pop(str(thread_id), None)
 
     def _hold_of_caller(self) -> Hold | None:
         session = self._board._session

@@ -109,9 +109,10 @@ def may_serve_step(hold: Hold) -> bool:
     return bool(steps_it_may_serve(hold))
 
 
-def may_serve_node(hold: Hold) -> bool:
-    """Whether the caller is a thread that cannot know if it works for a node of this job's graph, or for which."""
-    return bool(hold.steps.running_graphs) and place_in(hold) == PlaceInJob() and not is_in_job(hold)
+def may_serve_node(hold: Hold, around: tuple[str, ...] = ()) -> bool:
+    """Whether the caller is a thread that cannot know if it works for a node of a graph inside these steps."""
+    has_graph = any(steps[: len(around)] == around for steps in hold.steps.running_graphs.copy().values())
+    return has_graph and place_in(hold) == PlaceInJob() and not is_in_job(hold)
 
 
 def _open_calls() -> Iterator[StepCall]:
@@ -158,7 +159,9 @@ class Job:
     @property
     def is_node_in_doubt(self) -> bool:
         """Whether the caller may work for a node of a graph, although `place` does not say so."""
-        return self.hold is not None and not self.handed_over_in.graph_task and may_serve_node(self.hold)
+        if not self.hold or self.handed_over_in.graph_task:
+            return False
+        return may_serve_node(self.hold, self.handed_over_in.steps)
 
     def as_origin(self) -> AbstractContextManager[None]:
         """Make the requests inside the block count as this job's work."""

@@ -74,7 +74,8 @@ class StepLedger:
         self.has_checkpoints = False  # A graph stores its nodes as steps.
         # These two are about the graphs that a later attempt would resume, and go by the id of a graph's thread.
         self.graph_runs: dict[str, int] = {}  # How often the saver's `run` or `prepare` has begun each.
-        self.running_graphs: set[str] = set()  # Only `run` sees a graph end, so any other stays here.
+        # The steps around each. Only `run` sees a graph end, so any other stays here.
+        self.running_graphs: dict[str, tuple[str, ...]] = {}
         # This is true while the item can have no stored step that this client does not know. For that, the worker's
         # grant must have brought all that it had. The job also must not have read the lease's handle, with which
         # another process could store one.
