@@ -172,3 +172,22 @@ func TestAnAgentThatWaitsForWorkIsToldWhatItStillHolds(t *testing.T) {
 		h.call("bb_claim", args{"next": "claims/*"}, `timeout[^\n]*you can stop[^\n]*$`)
 	})
 }
+
+func TestANamedBridgeSharesItsNewsOnlyWithItsOwnLoop(t *testing.T) {
+	t.Parallel()
+	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
+		const changed = `.*News: The plan has changed`
+		lead := c.Dial("lead").Board("")
+		overHTTP := func() string { return post(t.Context(), c, c.URL(0)+"/mcp", "", "bb_list", `{}`) }
+		other, _ := startBridge(t, c, "")
+		overHTTP()
+		must(lead.Set(t.Context(), "plan", []byte(`"stop"`), client.SetOptions{}))
+		other.call("bb_list", nil, changed)
+
+		named, _ := startBridge(t, c, "ann")
+		named.call("bb_list", nil, changed)
+		if text := overHTTP(); strings.Contains(text, "News:") {
+			t.Errorf("the agent heard it again: %s", text)
+		}
+	})
+}

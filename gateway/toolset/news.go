@@ -130,8 +130,7 @@ func keepsNoPosition(err error) bool {
 func (a *Agent) newsOptions(ctx context.Context) (opts client.NewsOptions) {
 	opts = a.Listener.positions()
 	opts.AfterRev = cmp.Or(opts.AfterRev, a.NewsRev)
-	opts.Loop, opts.Job = a.loopID(ctx), a.job()
-	opts.OfLoop = a.Listener == nil
+	opts.Loop, opts.OfLoop, opts.Job = a.loopID(ctx), true, a.job()
 	if opts.Job == nil {
 		opts.HeldBy = opts.Loop
 	}
