@@ -107,7 +107,8 @@ func isRepeat(x *state.Txn, c *boardpb.Command) bool {
 		return false
 	}
 	k := remembered(x, c)
-	return k != nil && x.T() < k.KeptTMs+state.IdemKeptMs || superseded(x, c, laneOf(x, c)) != nil
+	isKept := k != nil && x.T() < k.KeptTMs+state.IdemKeptMs
+	return isKept || superseded(x, c, laneOf(x, c)) != nil
 }
 
 // noteEnding tells package attempts how a held lease is about to end, and whether the worker may be at fault.

@@ -131,19 +131,25 @@ func TestNoPartOvertakesOneThatTheRateLimitHasRefused(t *testing.T) {
 }
 
 // One by one, a part could get a key that has just become free. A repeat would then run the whole batch, and so that part again.
-func TestSyncIsRefusedAsAWholeWithoutRoomForItsKey(t *testing.T) {
+func TestWithoutRoomForItsKeySyncStoresOnlyReports(t *testing.T) {
 	t.Parallel()
 	run(t, func(_ *testing.T, c *session) {
 		c = c.with("Raftboard-As: w1")
 		s, board := newSyncer(c, 1), c.Dial("w1").Board("default")
-		// Opening the loop has taken one place.
-		if err := concurrent.Each(state.IdemPerPrincipal-1, 250, func(i int) error {
+		c.postNumbered(0, 1)
+		held := s.claimAll()[0]
+		// These calls have taken two places, in the gateway's lane and in the worker's.
+		if err := concurrent.Each(state.IdemPerPrincipal-2, 250, func(i int) error {
 			_, err := board.Append(client.WithIdempotencyKey(c.t.Context(), fmt.Sprint("k", i)), "facts/a", []byte("1"), client.AppendOptions{})
 			return err
 		}); err != nil {
 			c.t.Fatal(err)
 		}
 		c.call(429, "POST /sync", syncBody(claimPart(s.loops[0], 1)), "Idempotency-Key: one-more").want(`{"code":"limit_idempotency_keys"}`)
+
+		// A report is safe to repeat, and a budget may depend on it.
+		c.call(200, "POST /sync", syncBody(leasePart(held, `"report":{"counts":{"usd":1}}`)), "Idempotency-Key: one-more")
+		c.call(200, "GET /logs?key=claims/0", "").want(`{"attempts":[{"counts":{"usd":1}}]}`)
 	})
 }
 

@@ -53,6 +53,9 @@ func SendReportsApart(ctx context.Context, b *client.Board, key string, reports 
 	for ; len(reports) > 0; key = keynames.NextSubkey(key) {
 		n := fitInOneCommand(reports)
 		some, off, err := sendReports(ctx, b, key, reports[:n])
+		if errors.Is(err, client.ErrLimitKeys) { // a budget needs these counts more than they need the key
+			some, off, err = SendReports(ctx, b, reports[:n])
+		}
 		if refusal := FinalRefusal(err); refusal != nil {
 			some = slices.Repeat([]*boardpb.Result{refusal}, n)
 		} else if err != nil {
