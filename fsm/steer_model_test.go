@@ -442,7 +442,7 @@ func (w *queueWalk) checkProgress(pattern, principal string) {
 			forOthers++
 		}
 	}
-	if got, _ := board.ProgressFor(w.board(), pattern, principal); got.Counts.Cancelled != cancelled || got.ForOthers != forOthers {
+	if got, _ := board.ProgressOf(w.board(), pattern); got.Counts.Cancelled != cancelled || got.For(principal).ForOthers != forOthers {
 		w.t.Fatalf("%s has %+v for %s, want %d cancelled and %d for others", pattern, got, principal, cancelled, forOthers)
 	}
 }

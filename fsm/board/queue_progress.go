@@ -3,6 +3,8 @@ package board
 import (
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -17,22 +19,24 @@ type Progress struct {
 	Stuck     uint64           // blocked items that cannot run until somebody acts
 	Parked    []*boardpb.Lease // examples of parked items and of what stuck items wait for; if there are none, of cancelled items
 	ForOthers uint64           // pending items that are not stuck, and are questions or assigned to somebody other than the caller
+
+	assigned map[string]uint64 // how many of ForOthers are work for each assignee
 }
 
-// ProgressOf is ProgressFor for a caller to whom no item is assigned.
-func ProgressOf(b *state.Board, pattern string) (*Progress, *boardpb.Result) {
-	return ProgressFor(b, pattern, "")
+// For returns the progress as the caller principal sees it. The copy has counts of its own, and shares the examples.
+func (p *Progress) For(principal string) *Progress {
+	return &Progress{Counts: proto.CloneOf(p.Counts), Stuck: p.Stuck, Parked: p.Parked, ForOthers: p.ForOthers - p.assigned[principal]}
 }
 
-// ProgressFor counts the items of a pattern for the caller principal. It reads every item only if the pattern covers just a
-// part of a namespace, or if some items are assigned. Otherwise it takes the namespaces' own counts, and reads only the blocked
+// ProgressOf counts the items of a pattern for a caller to whom no item is assigned. It reads every item only if the pattern covers
+// just a part of a namespace, or if some items are assigned. Otherwise it takes the namespaces' own counts, and reads only the blocked
 // and parked items.
-func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb.Result) {
+func ProgressOf(b *state.Board, pattern string) (*Progress, *boardpb.Result) {
 	p, spaces, r := itemPattern(b, pattern)
 	if r != nil {
 		return nil, r
 	}
-	out := &Progress{Counts: &boardpb.NamespaceCounts{Pattern: pattern}}
+	out := &Progress{Counts: &boardpb.NamespaceCounts{Pattern: pattern}, assigned: map[string]uint64{}}
 	finder := newStuckFinder(b)
 	for _, space := range spaces {
 		addCounts(out.Counts, b.Counts()[space.Number])
@@ -44,7 +48,7 @@ func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb
 		if mayBeStuck && !l.Cancelled {
 			cause = finder.cause(l)
 		}
-		out.add(l, cause, principal)
+		out.add(l, cause)
 		return true
 	}
 	switch {
@@ -93,13 +97,16 @@ func BehindAttachments(b *state.Board, pattern, principal string) (n uint64) {
 
 // add counts the item l if it is stuck or meant for others. cause is the item that makes it stuck, or nil. A cause also becomes
 // an example in Parked.
-func (p *Progress) add(l, cause *boardpb.Lease, principal string) {
+func (p *Progress) add(l, cause *boardpb.Lease) {
 	switch {
 	case !l.Pending():
 	case cause != nil:
 		p.Stuck++
-	case !leaseinfo.IsWorkFor(l, principal):
+	case !leaseinfo.IsWorkFor(l, ""):
 		p.ForOthers++
+		if leaseinfo.IsWorkFor(l, l.Assignee) {
+			p.assigned[l.Assignee]++
+		}
 	}
 	if cause != nil && len(p.Parked) < parkedShown && !slices.ContainsFunc(p.Parked, func(shown *boardpb.Lease) bool { return shown.Key == cause.Key }) {
 		p.Parked = append(p.Parked, state.CloneLease(cause))

@@ -34,7 +34,7 @@ func readAdvice(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wi
 		if out, refused = a.idle(ctx); refused != nil {
 			return refused
 		}
-		out.AskAgainMs = askAgainAfter(q.UntilEmpty, time.Since(began)).Milliseconds()
+		out.AskAgainMs = askAgainAfter(q.UntilEmpty, time.Since(began)+sharedCountTime(ctx)).Milliseconds()
 	default:
 		return refusal.BadField("ask", "the query asks for no advice that this server knows", "ask for start or idle")
 	}
@@ -51,14 +51,19 @@ func askAgainAfter(untilEmpty bool, took time.Duration) time.Duration {
 	return min(30*time.Second+1000*took, 10*time.Minute)
 }
 
+// needsVerdict tells whether the answer to a query, which may be nil, depends on the counts of the worker's queue.
+func needsVerdict(q *wirepb.AdviceQuery) bool {
+	// A job that runs may still post items, even if it has ended its own.
+	return q.GetAsk() == wirepb.AdviceQuery_ASK_IDLE && q.UntilEmpty && q.Running == 0
+}
+
 func (a adviser) idle(ctx context.Context) (*wirepb.AdviceAnswer, *boardpb.Result) {
 	out := &wirepb.AdviceAnswer{Verdict: wirepb.Verdict_VERDICT_GO_ON}
 	pattern, refused := board.ItemPattern(a.b, a.Pattern)
-	// A job that runs may still post items, even if it has ended its own.
 	if refused != nil || a.Running > 0 {
 		return out, refused
 	}
-	if a.UntilEmpty {
+	if needsVerdict(a.AdviceQuery) {
 		if out.Queue, refused = queueOf(ctx, a.b, a.actor, &wirepb.QueueQuery{Pattern: a.Pattern}); refused != nil {
 			return nil, refused
 		}

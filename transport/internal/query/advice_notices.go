@@ -17,6 +17,9 @@ import (
 // A worker says for whose item it waits once it has had no job for quietWait, and then every remindEvery.
 const quietWait, remindEvery = 10 * time.Second, time.Minute
 
+// holdersCompared bounds the held items that are read for that notice, because every idle worker asks twice a second.
+const holdersCompared = 256
+
 // subjectPattern is shared by all doubts about a pattern, so that a worker prints only the first.
 const subjectPattern = "pattern"
 
@@ -103,7 +106,7 @@ func (a adviser) nestedItems(pattern state.Pattern) *wirepb.Notice {
 
 // whyItWaits has the notices for an idle worker that goes on. counts is nil unless the worker has until_empty.
 func (a adviser) whyItWaits(pattern state.Pattern, counts *boardpb.NamespaceCounts) []*wirepb.Notice {
-	notices := append(a.heldBack(), a.owedItems(pattern), a.heldByOthers(pattern))
+	notices := append(a.heldBack(counts), a.owedItems(pattern), a.heldByOthers(pattern, counts.GetHeld()))
 	// Finding nested items walks all keys of the pattern. That is too costly for a worker that polls twice a second while others work.
 	if !a.HadJob && !hasItems(counts) {
 		notices = append(notices, a.nestedItems(pattern))
@@ -112,7 +115,10 @@ func (a adviser) whyItWaits(pattern state.Pattern, counts *boardpb.NamespaceCoun
 }
 
 // heldBack names the items whose last attempts wait while all jobs fail. The worker may run no job in all that time.
-func (a adviser) heldBack() (notices []*wirepb.Notice) {
+func (a adviser) heldBack(counts *boardpb.NamespaceCounts) (notices []*wirepb.Notice) {
+	if counts != nil && counts.Ready == 0 { // only ready items are held back, and the search would read the delayed ones too
+		return nil
+	}
 	for _, wait := range retryWaits(a.b, a.Pattern).GetGroups() {
 		if wait.RidesOut {
 			notices = append(notices, a.Notice("held_back "+wait.Failure, advice.WhileItLasts, hint.New(
@@ -133,23 +139,23 @@ func (a adviser) owedItems(pattern state.Pattern) *wirepb.Notice {
 }
 
 // heldByOthers names the held item whose lease ends first. Its holder is the likeliest to have died, since the others renew.
-func (a adviser) heldByOthers(pattern state.Pattern) *wirepb.Notice {
-	if !a.UntilEmpty || a.IdleMs < quietWait.Milliseconds() {
+func (a adviser) heldByOthers(pattern state.Pattern, held uint64) *wirepb.Notice {
+	if held == 0 || a.IdleMs < quietWait.Milliseconds() {
 		return nil
 	}
 	var first *boardpb.Lease
 	var firstEndsTMs int64
-	var held uint64
+	toCompare := min(held, holdersCompared)
 	prefix := pattern.Prefix()
 	a.b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, prefix, func(key string, l *boardpb.Lease) bool {
 		if !pattern.Match(key) {
 			return strings.HasPrefix(key, prefix)
 		}
-		held++
+		toCompare--
 		if endsTMs := board.EffectiveExpiry(l, a.b.Loop(l.Loop)); first == nil || endsTMs < firstEndsTMs {
 			first, firstEndsTMs = state.CloneLease(l), endsTMs
 		}
-		return true
+		return toCompare > 0
 	})
 	if first == nil {
 		return nil

@@ -37,10 +37,11 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 
 // queueOf counts each item under its own status.
 func queueOf(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery) (*wirepb.QueueAnswer, *boardpb.Result) {
-	progress, refused := board.ProgressFor(b, q.Pattern, state.Principal(actor))
+	counted, refused := tallyFor(ctx, b, q.Pattern)
 	if refused != nil {
 		return nil, refused
 	}
+	progress := counted.progress.For(state.Principal(actor))
 	out := &wirepb.QueueAnswer{Counts: progress.Counts, Stuck: progress.Stuck, ForOthers: progress.ForOthers}
 	if !KnowsAttachments(ctx) {
 		out.ForOthers += board.BehindAttachments(b, q.Pattern, state.Principal(actor))
@@ -52,9 +53,9 @@ func queueOf(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirep
 		}
 	}
 	pattern, _ := state.ParsePattern(q.Pattern)
-	if w := board.WithdrawnOf(b, pattern); w != (board.Withdrawn{}) {
+	if w := counted.withdrawn; w != (board.Withdrawn{}) {
 		out.Withdrawn = &wirepb.Withdrawn{Outdated: w.Outdated, Invalidated: w.Invalidated, MootDone: w.MootDone, MootCancelled: w.MootCancelled,
-			OutdatedJobs: w.OutdatedJobs, Remedy: w.Remedy}
+			OutdatedJobs: w.OutdatedJobs, Remedy: proto.CloneOf(w.Remedy)}
 	}
 	isOneItem := pattern.Literal() && out.Counts.Entries > 0 // no other item can come under its key
 	out.Open = !isOneItem && b.OpenRule(pattern) != ""

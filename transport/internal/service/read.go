@@ -45,9 +45,10 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 		return s.FailedRead(refused)
 	}
 	// Some reads wait for a later View.
-	view = settledFor(ctx, n, request, view)          // until a change of many items has ended
-	view = s.awaitPhase(ctx, n, actor, request, view) // until a phase is completed
-	view = s.holdRead(ctx, n, actor, request, view)   // until there is a message or news
+	view = settledFor(ctx, n, request, view)               // until a change of many items has ended
+	view = s.awaitPhase(ctx, n, actor, request, view)      // until a phase is completed
+	view = s.holdRead(ctx, n, actor, request, view)        // until there is a message or news
+	ctx, view = s.tallies.Await(ctx, view, actor, request) // until its queue is counted
 	var answer *wirepb.ReadResponse
 	if query.Ranks(request) {
 		answer = s.searchInTurn(ctx, n, actor, request)

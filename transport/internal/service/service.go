@@ -48,6 +48,7 @@ type Service struct {
 	receipts *receipts
 	held     *heldCalls
 	verdicts keptVerdicts
+	tallies  query.Tallies
 
 	// If AnyKey is set, a write to an undeclared namespace declares that namespace. The service then calls AnyKey to report it.
 	AnyKey    func(board string, declared *boardpb.Namespace)
