@@ -45,7 +45,9 @@ func TestAWorkerIsAdvisedFromItsStartToItsEnd(t *testing.T) {
 		}
 		want(workerState{Asks: "start", Pattern: "claims", Language: "python"}, `{"pattern":"claims/**","max_attempts":3,"notices":[]}`)
 		want(workerState{Asks: "start", Pattern: "claims/*", Language: "typescript"}, `{"pattern":"claims/*","max_attempts":3,"ttl_ms":30000,`)
-		want(workerState{Asks: "idle", Pattern: "claims/*"}, `{"verdict":"go_on","ask_again_ms":30000,"notices":[]}`)
+		want(workerState{Asks: "idle", Pattern: "claims/*"}, `{"verdict":"go_on","ask_again_ms":2000,"notices":[]}`)
+		want(workerState{Asks: "idle", Pattern: "claims/*", Idle: 8000}, `"ask_again_ms":8000,`)
+		want(workerState{Asks: "idle", Pattern: "claims/*", Idle: 3_600_000}, `"ask_again_ms":30000,`)
 		ends := workerState{Asks: "idle", Pattern: "claims/*", UntilEmpty: true}
 		want(ends, `{"verdict":"done","ask_again_ms":500,"queue":{"rev":`, `"subject":"no_match"`, `GET /claims lists the items","quiet_ms":`)
 

@@ -34,7 +34,7 @@ func readAdvice(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wi
 		if out, refused = a.idle(ctx); refused != nil {
 			return refused
 		}
-		out.AskAgainMs = askAgainAfter(q.UntilEmpty, time.Since(began)+sharedCountTime(ctx)).Milliseconds()
+		out.AskAgainMs = askAgainAfter(q, time.Since(began)+sharedCountTime(ctx)).Milliseconds()
 	default:
 		return refusal.BadField("ask", "the query asks for no advice that this server knows", "ask for start or idle")
 	}
@@ -44,11 +44,13 @@ func readAdvice(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wi
 
 // askAgainAfter grows with the time that an answer took, because a long queue is costly to count. A worker with until_empty has to
 // poll, since a waiting claim does not learn that another worker has finished the last item. Any other worker asks only for notices.
-func askAgainAfter(untilEmpty bool, took time.Duration) time.Duration {
-	if untilEmpty {
+// Its user wants those soon after the last job, so the pause begins short, and grows with the time that the worker has been idle.
+func askAgainAfter(q *wirepb.AdviceQuery, took time.Duration) time.Duration {
+	if q.UntilEmpty {
 		return min(500*time.Millisecond+10*took, 3*time.Second)
 	}
-	return min(30*time.Second+1000*took, 10*time.Minute)
+	pause := time.Duration(min(max(q.IdleMs, 2000), 30_000)) * time.Millisecond
+	return min(pause+200*took, 10*time.Minute)
 }
 
 // needsVerdict tells whether the answer to a query, which may be nil, depends on the counts of the worker's queue.
