@@ -285,7 +285,7 @@ func (e *endpoint) attempt(board wirepb.BoardClient, meter *transfer.Meter, with
 	// gRPC opens a stream that a node refused again by itself, and holds the stream's lock until it
 	// is connected: whoever sends meanwhile waits for that lock, whatever its own time. A stream
 	// that nothing is kept of for that, and that something was sent on, is never opened again.
-	stream, err := board.Session(ctx, grpc.MaxRetryRPCBufferSize(0), grpc.ForceCodecV2(transfer.NewPooledCodec()))
+	stream, err := board.Session(ctx, grpc.MaxRetryRPCBufferSize(0))
 	if err == nil {
 		_ = stream.Send(greeting()) // receive learns why not
 	}

@@ -23,7 +23,6 @@ import (
 	"raftboard/transport/internal/watch"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
-	"raftboard/transport/transfer"
 )
 
 // assembleMember makes the parts that relate this node to the others.
@@ -90,7 +89,7 @@ func (s *Server) assembleAPI() (err error) {
 
 	s.grpcServer = grpcapi.NewServer(s.wire, s.member, callers, s.service, cfg.Limits.streams())
 	s.health = health.NewServer()
-	boards := &grpcapi.BoardFace{Member: s.member, Auth: callers, Service: s.service, Hub: s.watches, Buffers: transfer.NewBuffers(),
+	boards := &grpcapi.BoardFace{Member: s.member, Auth: callers, Service: s.service, Hub: s.watches,
 		Forward: s.forward, Paces: paces, Sessions: sessions, PerSession: cfg.Limits.InFlightPerSession, Metrics: s.metrics, Logger: logger}
 	wirepb.RegisterBoardServer(s.grpcServer, boards)
 	wirepb.RegisterAttachmentsServer(s.grpcServer, &grpcapi.AttachmentsFace{Board: boards, Attachments: s.monitor.Attachments})

@@ -18,7 +18,6 @@ import (
 	"raftboard/transport/internal/watch"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
-	"raftboard/transport/transfer"
 )
 
 // BoardFace implements the gRPC service Board, which workers use. Apply and Read are the unary forms of the calls on a Session,
@@ -30,7 +29,6 @@ type BoardFace struct {
 	Service    *service.Service // not an interface: a session runs the stages of a call itself
 	Hub        *watch.Hub
 	Forward    *peer.Forwarder
-	Buffers    transfer.Buffers // for the answers of all sessions
 	Paces      *limits.Paces
 	Sessions   *limits.Gate
 	PerSession int // the most calls in flight on one session

@@ -10,8 +10,6 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-
-	"raftboard/transport/transfer"
 )
 
 // An empty message takes two bytes on the wire, and hundreds once it is decoded. So a node estimates that memory first.
@@ -31,11 +29,10 @@ var errTooManyParts = errors.New("the message has too many parts; send fewer in 
 type boundedCodec struct {
 	encoding.CodecV2
 	decoding *semaphore.Weighted
-	buffers  transfer.Buffers
 }
 
 func newBoundedCodec(inner encoding.CodecV2) boundedCodec {
-	return boundedCodec{inner, semaphore.NewWeighted(maxDecodedBytes), transfer.NewBuffers()}
+	return boundedCodec{inner, semaphore.NewWeighted(maxDecodedBytes)}
 }
 
 func (c boundedCodec) Unmarshal(data mem.BufferSlice, v any) error {
@@ -43,7 +40,7 @@ func (c boundedCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	if !isMessage || data.Len() <= unweighedBytes {
 		return c.CodecV2.Unmarshal(data, v)
 	}
-	whole := data.MaterializeToBuffer(c.buffers.For(data.Len()))
+	whole := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer whole.Free()
 	weight := int64(whole.Len() + weigh(whole.ReadOnlyData(), m.ProtoReflect().Descriptor(), maxNesting))
 	if weight > maxDecodedBytes {

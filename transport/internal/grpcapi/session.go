@@ -201,7 +201,7 @@ func (c *session) flush(ctx context.Context) error {
 		if c.packs {
 			most = min(len(ready), limits.MaxPacked)
 		}
-		message, n, err := pack(ready[:most], c.Buffers)
+		message, n, err := pack(ready[:most])
 		if err != nil {
 			return status.Errorf(codes.Internal, "an answer cannot be encoded: %v", err)
 		}
@@ -243,7 +243,7 @@ const moreField = 20
 // pack encodes the first answer together with those that fit into its message, and tells how many it took. An answer leaves out
 // the node and the leader if they are those of the answer before it. Each answer is sized only once, because that costs as much
 // as encoding it.
-func pack(ready []*wirepb.SessionResponse, buffers transfer.Buffers) (message mem.Buffer, n int, err error) {
+func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error) {
 	size := proto.Size(ready[0])
 	// These point into the last answer that names the leader and the answering node.
 	lastLeader, lastNode := senderFields(ready[0])
@@ -266,7 +266,10 @@ func pack(ready []*wirepb.SessionResponse, buffers transfer.Buffers) (message me
 		size += sizes[n] + limits.PackedExtra
 	}
 	sized := proto.MarshalOptions{UseCachedSize: true}
-	pool := buffers.For(size)
+	pool := mem.DefaultBufferPool()
+	if mem.IsBelowBufferPoolingThreshold(size) {
+		pool = mem.NopBufferPool{}
+	}
 	b := pool.Get(size)
 	*b, err = sized.MarshalAppend((*b)[:0], ready[0])
 	for i := 1; i < n && err == nil; i++ {
