@@ -101,7 +101,7 @@ describe("requests of a worker", { concurrency: 4, timeout: 60_000 }, () => {
     let isStuck = true;
     const relay = await startRelay(t, node, (_, __, body) => isStuck && body.includes("the slow one") && "refuse");
     const together = meeting(2); // Otherwise the second slot's claim could share the request that does not get through.
-    const job = (job: Job) => together().then(() => (job.input ? until(() => relay.seen.complete) : "the slow one"));
+    const job = (job: Job) => together().then(async () => (job.input ? until(() => relay.seen.complete) : "the slow one"));
     const working = (await connect({ ...options, url: relay.url })).work("claims/*", job, { ...once, concurrency: 2 });
     await board.result("claims/1", { timeoutMs: 10_000 }).finally(() => (isStuck = false));
     assert.equal((await working).done, 2);
