@@ -30,6 +30,7 @@ func TestALongRunWithALastStepFitsTheBoardThatItFitsAtLevel4(t *testing.T) {
 		r, _ := run(MaxLevel, items/round, limit)
 		left := board.CountsOf(r.board(), "claims/make/*").Done
 		t.Logf("a board of %d bytes has kept %d items", limit, left)
+		r.acceptGaps("claims/report")
 		r.runStep("claims/report", left, items-left)
 	}
 }
