@@ -9,6 +9,7 @@ import (
 	"raftboard/fsm/attemptinfo"
 	"raftboard/fsm/attempts"
 	"raftboard/fsm/board"
+	"raftboard/fsm/erase"
 	"raftboard/fsm/files"
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
@@ -424,7 +425,7 @@ func dispatch(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	} else if o != nil {
 		return board.Txn(x, o, inTxn)
 	}
-	if r := firstAnswer(x, c, board.Run, phase.Apply, transcript.Apply, files.Apply, steer.Apply, trigger.Apply); r != nil {
+	if r := firstAnswer(x, c, board.Run, phase.Apply, transcript.Apply, files.Apply, steer.Apply, trigger.Apply, erase.Apply); r != nil {
 		return r
 	}
 	panic(fmt.Sprintf("fsm: no case for %T", c.Op))

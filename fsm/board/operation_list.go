@@ -15,6 +15,7 @@ var operations = byMessage(
 	setOp, appendOp, deleteOp, txnOp, reportConflictOp, invalidateOp, receiptsOp,
 	claimOp, claimNextOp, heartbeatOp, releaseOp, completeOp, failOp,
 	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp, workBatchOp,
+	eraseOp, scrubOp,
 	cancelItemsOp, retryItemsOp, editItemsOp, queueSetOp,
 	triggerAddOp, triggerRemoveOp, scheduleDueOp,
 	reportOp, reviewOp, movePointerOp, storeStepsOp, addCountsOp, lendBudgetOp, waitForOp, repeatChildrenOp,

@@ -638,6 +638,7 @@ const (
 	Kind_KIND_UNLOCK              Kind = 53 // for any cause; holder: whose lock it was
 	Kind_KIND_TRIGGER_ADD         Kind = 54 // key: the pattern of its items; reason: its name
 	Kind_KIND_TRIGGER_REMOVE      Kind = 55
+	Kind_KIND_ERASE               Kind = 56 // of a version, a message, a file or a phase; a whole key gets KIND_DELETE
 	// notes
 	Kind_KIND_CONFLICT       Kind = 64
 	Kind_KIND_REFUSED        Kind = 65
@@ -702,6 +703,7 @@ var (
 		53: "KIND_UNLOCK",
 		54: "KIND_TRIGGER_ADD",
 		55: "KIND_TRIGGER_REMOVE",
+		56: "KIND_ERASE",
 		64: "KIND_CONFLICT",
 		65: "KIND_REFUSED",
 		66: "KIND_FENCE_REJECTED",
@@ -762,6 +764,7 @@ var (
 		"KIND_UNLOCK":              53,
 		"KIND_TRIGGER_ADD":         54,
 		"KIND_TRIGGER_REMOVE":      55,
+		"KIND_ERASE":               56,
 		"KIND_CONFLICT":            64,
 		"KIND_REFUSED":             65,
 		"KIND_FENCE_REJECTED":      66,
@@ -2023,6 +2026,8 @@ type Command struct {
 	//	*Command_WaitFor
 	//	*Command_RepeatChildren
 	//	*Command_LendBudget
+	//	*Command_Erase
+	//	*Command_Scrub
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2966,6 +2971,24 @@ func (x *Command) GetLendBudget() *LendBudget {
 	return nil
 }
 
+func (x *Command) GetErase() *Erase {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Erase); ok {
+			return x.Erase
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetScrub() *Scrub {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Scrub); ok {
+			return x.Scrub
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -3349,6 +3372,15 @@ type Command_LendBudget struct {
 	LendBudget *LendBudget `protobuf:"bytes,220,opt,name=lend_budget,json=lendBudget,proto3,oneof"`
 }
 
+type Command_Erase struct {
+	// erasure
+	Erase *Erase `protobuf:"bytes,230,opt,name=erase,proto3,oneof"`
+}
+
+type Command_Scrub struct {
+	Scrub *Scrub `protobuf:"bytes,231,opt,name=scrub,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3528,6 +3560,10 @@ func (*Command_WaitFor) isCommand_Op() {}
 func (*Command_RepeatChildren) isCommand_Op() {}
 
 func (*Command_LendBudget) isCommand_Op() {}
+
+func (*Command_Erase) isCommand_Op() {}
+
+func (*Command_Scrub) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -11040,6 +11076,7 @@ type Namespace struct {
 	KeepDone      uint32                 `protobuf:"varint,12,opt,name=keep_done,json=keepDone,proto3" json:"keep_done,omitempty"`                 // leased: only so many done items stay, the newest; 0: all (feature level 2)
 	KeepDoneMs    int64                  `protobuf:"varint,13,opt,name=keep_done_ms,json=keepDoneMs,proto3" json:"keep_done_ms,omitempty"`         // leased: a done item stays so long; 0: for ever (feature level 2)
 	KeepResults   bool                   `protobuf:"varint,14,opt,name=keep_results,json=keepResults,proto3" json:"keep_results,omitempty"`        // leased: results under keys of their own outlive those two (feature level 2)
+	KeepMs        int64                  `protobuf:"varint,15,opt,name=keep_ms,json=keepMs,proto3" json:"keep_ms,omitempty"`                       // a record expires at this age, unless an unfinished item needs it; 0: never (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11156,6 +11193,13 @@ func (x *Namespace) GetKeepResults() bool {
 		return x.KeepResults
 	}
 	return false
+}
+
+func (x *Namespace) GetKeepMs() int64 {
+	if x != nil {
+		return x.KeepMs
+	}
+	return 0
 }
 
 type BoardSettings struct {
@@ -14610,8 +14654,11 @@ type ClusterRecord struct {
 	MemoryFloorBytes  uint64                 `protobuf:"varint,13,opt,name=memory_floor_bytes,json=memoryFloorBytes,proto3" json:"memory_floor_bytes,omitempty"`    // the least that it then is: room for what the cluster held when it rose to level 3
 	AttachmentGraceMs int64                  `protobuf:"varint,14,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3" json:"attachment_grace_ms,omitempty"` // how long a file outlives its last reference; 0: 30 days (feature level 4)
 	DiskBudgetBytes   uint64                 `protobuf:"varint,15,opt,name=disk_budget_bytes,json=diskBudgetBytes,proto3" json:"disk_budget_bytes,omitempty"`       // as an operator set it; 0: it follows the smallest member's volume (feature level 6)
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Feature level 7. Both are indexes of log entries, and only rise.
+	ScrubIndex    uint64 `protobuf:"varint,16,opt,name=scrub_index,json=scrubIndex,proto3" json:"scrub_index,omitempty"`       // the scrub point: each node removes from its disk all that was gone at this entry
+	BackupsIndex  uint64 `protobuf:"varint,17,opt,name=backups_index,json=backupsIndex,proto3" json:"backups_index,omitempty"` // each node replaces its scheduled backups from before this entry
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterRecord) Reset() {
@@ -14745,6 +14792,20 @@ func (x *ClusterRecord) GetAttachmentGraceMs() int64 {
 func (x *ClusterRecord) GetDiskBudgetBytes() uint64 {
 	if x != nil {
 		return x.DiskBudgetBytes
+	}
+	return 0
+}
+
+func (x *ClusterRecord) GetScrubIndex() uint64 {
+	if x != nil {
+		return x.ScrubIndex
+	}
+	return 0
+}
+
+func (x *ClusterRecord) GetBackupsIndex() uint64 {
+	if x != nil {
+		return x.BackupsIndex
 	}
 	return 0
 }
@@ -18761,7 +18822,7 @@ var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\x1a\x16fsm/pb/schedules.proto\x1a\x12fsm/pb/waits.proto\"\x94\x01\n" +
+	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\x1a\x16fsm/pb/schedules.proto\x1a\x12fsm/pb/waits.proto\x1a\x12fsm/pb/erase.proto\"\x94\x01\n" +
 	"\x05Actor\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12.\n" +
 	"\x05roles\x18\x02 \x03(\x0e2\x18.raftboard.board.v1.RoleR\x05roles\x12\x1d\n" +
@@ -18799,7 +18860,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\x902\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xf82\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -18934,7 +18995,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bwait_for\x18\xd4\x01 \x01(\v2\x1b.raftboard.board.v1.WaitForH\x00R\awaitFor\x12N\n" +
 	"\x0frepeat_children\x18\xd5\x01 \x01(\v2\".raftboard.board.v1.RepeatChildrenH\x00R\x0erepeatChildren\x12B\n" +
 	"\vlend_budget\x18\xdc\x01 \x01(\v2\x1e.raftboard.board.v1.LendBudgetH\x00R\n" +
-	"lendBudgetB\x04\n" +
+	"lendBudget\x122\n" +
+	"\x05erase\x18\xe6\x01 \x01(\v2\x19.raftboard.board.v1.EraseH\x00R\x05erase\x122\n" +
+	"\x05scrub\x18\xe7\x01 \x01(\v2\x19.raftboard.board.v1.ScrubH\x00R\x05scrubB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -19665,7 +19728,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rresolved_t_ms\x18\x11 \x01(\x03R\vresolvedTMs\x12(\n" +
 	"\x10resolved_wall_ms\x18\x12 \x01(\x03R\x0eresolvedWallMs\x12!\n" +
 	"\fresolved_rev\x18\x13 \x01(\x04R\vresolvedRev\x12\x1c\n" +
-	"\texecution\x18\x15 \x01(\tR\texecution\"\x80\x03\n" +
+	"\texecution\x18\x15 \x01(\tR\texecution\"\x99\x03\n" +
 	"\tNamespace\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12,\n" +
 	"\x04mode\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.ModeR\x04mode\x12\x16\n" +
@@ -19680,7 +19743,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tkeep_done\x18\f \x01(\rR\bkeepDone\x12 \n" +
 	"\fkeep_done_ms\x18\r \x01(\x03R\n" +
 	"keepDoneMs\x12!\n" +
-	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\"\xa1\a\n" +
+	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\x12\x17\n" +
+	"\akeep_ms\x18\x0f \x01(\x03R\x06keepMs\"\xa1\a\n" +
 	"\rBoardSettings\x12=\n" +
 	"\n" +
 	"namespaces\x18\x01 \x03(\v2\x1d.raftboard.board.v1.NamespaceR\n" +
@@ -20105,7 +20169,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x11\n" +
 	"\x04t_ms\x18\x03 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x04 \x01(\x03R\x06wallMs\x12\x18\n" +
-	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xda\x04\n" +
+	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xa0\x05\n" +
 	"\rClusterRecord\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x02 \x01(\x03R\x06wallMs\x12$\n" +
@@ -20123,7 +20187,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x13memory_budget_bytes\x18\f \x01(\x04R\x11memoryBudgetBytes\x12,\n" +
 	"\x12memory_floor_bytes\x18\r \x01(\x04R\x10memoryFloorBytes\x12.\n" +
 	"\x13attachment_grace_ms\x18\x0e \x01(\x03R\x11attachmentGraceMs\x12*\n" +
-	"\x11disk_budget_bytes\x18\x0f \x01(\x04R\x0fdiskBudgetBytes\"\xab\x04\n" +
+	"\x11disk_budget_bytes\x18\x0f \x01(\x04R\x0fdiskBudgetBytes\x12\x1f\n" +
+	"\vscrub_index\x18\x10 \x01(\x04R\n" +
+	"scrubIndex\x12#\n" +
+	"\rbackups_index\x18\x11 \x01(\x04R\fbackupsIndex\"\xab\x04\n" +
 	"\bCounters\x12\x12\n" +
 	"\x04sets\x18\x01 \x01(\x04R\x04sets\x12\x18\n" +
 	"\aappends\x18\x02 \x01(\x04R\aappends\x12\x18\n" +
@@ -20653,7 +20720,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x16LOOP_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11LOOP_STATE_ACTIVE\x10\x01\x12\x17\n" +
 	"\x13LOOP_STATE_INACTIVE\x10\x02\x12\x14\n" +
-	"\x10LOOP_STATE_ENDED\x10\x03*\x94\t\n" +
+	"\x10LOOP_STATE_ENDED\x10\x03*\xa4\t\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vKIND_APPEND\x10\x01\x12\f\n" +
@@ -20707,7 +20774,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tKIND_LOCK\x104\x12\x0f\n" +
 	"\vKIND_UNLOCK\x105\x12\x14\n" +
 	"\x10KIND_TRIGGER_ADD\x106\x12\x17\n" +
-	"\x13KIND_TRIGGER_REMOVE\x107\x12\x11\n" +
+	"\x13KIND_TRIGGER_REMOVE\x107\x12\x0e\n" +
+	"\n" +
+	"KIND_ERASE\x108\x12\x11\n" +
 	"\rKIND_CONFLICT\x10@\x12\x10\n" +
 	"\fKIND_REFUSED\x10A\x12\x17\n" +
 	"\x13KIND_FENCE_REJECTED\x10B\x12\r\n" +
@@ -21037,35 +21106,37 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*WaitFor)(nil),          // 194: raftboard.board.v1.WaitFor
 	(*RepeatChildren)(nil),   // 195: raftboard.board.v1.RepeatChildren
 	(*LendBudget)(nil),       // 196: raftboard.board.v1.LendBudget
-	(*Process)(nil),          // 197: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 198: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 199: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 200: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 201: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 202: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 203: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 204: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 205: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 206: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 207: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 208: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 209: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 210: raftboard.board.v1.Watermark
-	(*File)(nil),             // 211: raftboard.board.v1.File
-	(*FileChange)(nil),       // 212: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 213: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 214: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 215: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 216: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 217: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 218: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 219: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 220: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 221: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 222: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 223: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 224: raftboard.board.v1.Awaited
-	(*AskedKeys)(nil),        // 225: raftboard.board.v1.AskedKeys
+	(*Erase)(nil),            // 197: raftboard.board.v1.Erase
+	(*Scrub)(nil),            // 198: raftboard.board.v1.Scrub
+	(*Process)(nil),          // 199: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 200: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 201: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 202: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 203: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 204: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 205: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 206: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 207: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 208: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 209: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 210: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 211: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 212: raftboard.board.v1.Watermark
+	(*File)(nil),             // 213: raftboard.board.v1.File
+	(*FileChange)(nil),       // 214: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 215: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 216: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 217: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 218: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 219: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 220: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 221: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 222: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 223: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 224: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 225: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 226: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 227: raftboard.board.v1.AskedKeys
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -21165,229 +21236,231 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	194, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
 	195, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
 	196, // 96: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
-	136, // 97: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	20,  // 98: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	115, // 99: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	115, // 100: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	197, // 101: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	44,  // 102: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	45,  // 103: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 104: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 105: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	198, // 106: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	45,  // 107: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 108: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	198, // 109: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	52,  // 110: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	45,  // 111: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	48,  // 112: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	49,  // 113: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	50,  // 114: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	59,  // 115: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	63,  // 116: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	64,  // 117: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	65,  // 118: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	106, // 119: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	166, // 120: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	174, // 121: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	175, // 122: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	176, // 123: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	177, // 124: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	178, // 125: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	179, // 126: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	186, // 127: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	187, // 128: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	51,  // 129: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	53,  // 130: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	57,  // 131: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	199, // 132: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	60,  // 133: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	198, // 134: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	200, // 135: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	67,  // 136: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	64,  // 137: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	65,  // 138: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	63,  // 139: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	60,  // 140: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	191, // 141: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	72,  // 142: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	73,  // 143: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	45,  // 144: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	198, // 145: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 146: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 147: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	16,  // 148: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
-	75,  // 149: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	75,  // 150: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	75,  // 151: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	80,  // 152: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	80,  // 153: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	201, // 154: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	83,  // 155: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 156: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	202, // 157: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	85,  // 158: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
-	83,  // 159: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	88,  // 160: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	86,  // 161: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	85,  // 162: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	87,  // 163: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 164: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	203, // 165: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 166: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	93,  // 167: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	203, // 168: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	204, // 169: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	94,  // 170: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	92,  // 171: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	198, // 172: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	126, // 173: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	45,  // 174: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	100, // 175: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	101, // 176: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	102, // 177: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	45,  // 178: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	102, // 179: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 180: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 181: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	101, // 182: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	102, // 183: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 184: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	114, // 185: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	205, // 186: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 187: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	45,  // 188: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	198, // 189: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 190: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	122, // 191: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	127, // 192: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	117, // 193: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 194: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 195: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 196: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	123, // 197: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	89,  // 198: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	126, // 199: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	206, // 200: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	125, // 201: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 202: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	127, // 203: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	17,  // 204: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	129, // 205: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 206: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 207: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	131, // 208: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	197, // 209: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	59,  // 210: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	60,  // 211: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	182, // 212: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	96,  // 213: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 214: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 215: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 216: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 217: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 218: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 219: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	137, // 220: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	136, // 221: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	20,  // 222: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	73,  // 223: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	141, // 224: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	144, // 225: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	143, // 226: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	18,  // 227: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	23,  // 228: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	123, // 229: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	149, // 230: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 231: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 232: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	164, // 233: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	123, // 234: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	147, // 235: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	131, // 236: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	151, // 237: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	148, // 238: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 239: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	149, // 240: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	150, // 241: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	131, // 242: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 243: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	89,  // 244: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	98,  // 245: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	198, // 246: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	122, // 247: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	121, // 248: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	207, // 249: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	76,  // 250: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
-	12,  // 251: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 252: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	138, // 253: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	115, // 254: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	139, // 255: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	208, // 256: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	111, // 257: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	112, // 258: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 259: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 260: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	159, // 261: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	153, // 262: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	116, // 263: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	124, // 264: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	132, // 265: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	134, // 266: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	135, // 267: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	158, // 268: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	163, // 269: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	157, // 270: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	117, // 271: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	118, // 272: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	120, // 273: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	140, // 274: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	162, // 275: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	40,  // 276: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	111, // 277: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	112, // 278: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	113, // 279: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	156, // 280: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	155, // 281: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	111, // 282: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	154, // 283: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	133, // 284: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	209, // 285: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	210, // 286: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	211, // 287: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	212, // 288: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	213, // 289: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	214, // 290: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	161, // 291: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	116, // 292: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	142, // 293: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	84,  // 294: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	145, // 295: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	146, // 296: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	92,  // 297: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	95,  // 298: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	215, // 299: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	216, // 300: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	217, // 301: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	218, // 302: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	219, // 303: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	220, // 304: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	221, // 305: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	128, // 306: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	130, // 307: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	81,  // 308: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	222, // 309: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	223, // 310: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	224, // 311: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	225, // 312: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	23,  // 313: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	138, // 314: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	315, // [315:315] is the sub-list for method output_type
-	315, // [315:315] is the sub-list for method input_type
-	315, // [315:315] is the sub-list for extension type_name
-	315, // [315:315] is the sub-list for extension extendee
-	0,   // [0:315] is the sub-list for field type_name
+	197, // 97: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
+	198, // 98: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
+	136, // 99: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	20,  // 100: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	115, // 101: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	115, // 102: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	199, // 103: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	44,  // 104: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	45,  // 105: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 106: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 107: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	200, // 108: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	45,  // 109: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 110: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	200, // 111: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	52,  // 112: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	45,  // 113: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	48,  // 114: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	49,  // 115: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	50,  // 116: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	59,  // 117: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	63,  // 118: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	64,  // 119: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	65,  // 120: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	106, // 121: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	166, // 122: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	174, // 123: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	175, // 124: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	176, // 125: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	177, // 126: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	178, // 127: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	179, // 128: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	186, // 129: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	187, // 130: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	51,  // 131: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	53,  // 132: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	57,  // 133: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	201, // 134: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	60,  // 135: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	200, // 136: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	202, // 137: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	67,  // 138: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	64,  // 139: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	65,  // 140: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	63,  // 141: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	60,  // 142: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	191, // 143: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	72,  // 144: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	73,  // 145: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	45,  // 146: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	200, // 147: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 148: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 149: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	16,  // 150: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
+	75,  // 151: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	75,  // 152: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	75,  // 153: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	80,  // 154: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	80,  // 155: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	203, // 156: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	83,  // 157: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 158: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	204, // 159: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	85,  // 160: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
+	83,  // 161: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	88,  // 162: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	86,  // 163: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	85,  // 164: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	87,  // 165: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 166: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	205, // 167: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 168: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	93,  // 169: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	205, // 170: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	206, // 171: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	94,  // 172: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	92,  // 173: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	200, // 174: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	126, // 175: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	45,  // 176: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	100, // 177: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	101, // 178: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	102, // 179: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	45,  // 180: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	102, // 181: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 182: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 183: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	101, // 184: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	102, // 185: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 186: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	114, // 187: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	207, // 188: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 189: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	45,  // 190: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	200, // 191: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 192: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	122, // 193: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	127, // 194: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	117, // 195: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 196: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 197: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 198: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	123, // 199: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	89,  // 200: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	126, // 201: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	208, // 202: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	125, // 203: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 204: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	127, // 205: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	17,  // 206: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	129, // 207: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 208: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 209: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	131, // 210: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	199, // 211: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	59,  // 212: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	60,  // 213: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	182, // 214: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	96,  // 215: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 216: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 217: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 218: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 219: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 220: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 221: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	137, // 222: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	136, // 223: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	20,  // 224: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	73,  // 225: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	141, // 226: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	144, // 227: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	143, // 228: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	18,  // 229: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	23,  // 230: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	123, // 231: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	149, // 232: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 233: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 234: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	164, // 235: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	123, // 236: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	147, // 237: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	131, // 238: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	151, // 239: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	148, // 240: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 241: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	149, // 242: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	150, // 243: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	131, // 244: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 245: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	89,  // 246: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	98,  // 247: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	200, // 248: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	122, // 249: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	121, // 250: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	209, // 251: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	76,  // 252: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
+	12,  // 253: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 254: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	138, // 255: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	115, // 256: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	139, // 257: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	210, // 258: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	111, // 259: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	112, // 260: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 261: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 262: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	159, // 263: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	153, // 264: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	116, // 265: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	124, // 266: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	132, // 267: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	134, // 268: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	135, // 269: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	158, // 270: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	163, // 271: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	157, // 272: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	117, // 273: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	118, // 274: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	120, // 275: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	140, // 276: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	162, // 277: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	40,  // 278: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	111, // 279: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	112, // 280: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	113, // 281: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	156, // 282: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	155, // 283: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	111, // 284: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	154, // 285: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	133, // 286: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	211, // 287: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	212, // 288: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	213, // 289: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	214, // 290: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	215, // 291: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	216, // 292: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	161, // 293: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	116, // 294: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	142, // 295: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	84,  // 296: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	145, // 297: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	146, // 298: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	92,  // 299: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	95,  // 300: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	217, // 301: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	218, // 302: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	219, // 303: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	220, // 304: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	221, // 305: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	222, // 306: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	223, // 307: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	128, // 308: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	130, // 309: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	81,  // 310: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	224, // 311: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	225, // 312: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	226, // 313: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	227, // 314: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	23,  // 315: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	138, // 316: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	317, // [317:317] is the sub-list for method output_type
+	317, // [317:317] is the sub-list for method input_type
+	317, // [317:317] is the sub-list for extension type_name
+	317, // [317:317] is the sub-list for extension extendee
+	0,   // [0:317] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -21403,6 +21476,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_steps_proto_init()
 	file_fsm_pb_schedules_proto_init()
 	file_fsm_pb_waits_proto_init()
+	file_fsm_pb_erase_proto_init()
 	file_fsm_pb_board_proto_msgTypes[4].OneofWrappers = []any{
 		(*Command_Lead)(nil),
 		(*Command_Tick)(nil),
@@ -21494,6 +21568,8 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_WaitFor)(nil),
 		(*Command_RepeatChildren)(nil),
 		(*Command_LendBudget)(nil),
+		(*Command_Erase)(nil),
+		(*Command_Scrub)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{

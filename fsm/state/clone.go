@@ -69,7 +69,7 @@ func cloneCluster(c *boardpb.ClusterRecord) *boardpb.ClusterRecord {
 		TMs: c.TMs, WallMs: c.WallMs, GraceUntilMs: c.GraceUntilMs, GraceMs: c.GraceMs, Level: c.Level,
 		LeaderTerm: c.LeaderTerm, LeaderId: c.LeaderId, Leaderships: c.Leaderships, Nodes: c.Nodes,
 		Restores: c.Restores, Credentials: c.Credentials, MemoryBudgetBytes: c.MemoryBudgetBytes, MemoryFloorBytes: c.MemoryFloorBytes,
-		AttachmentGraceMs: c.AttachmentGraceMs, DiskBudgetBytes: c.DiskBudgetBytes,
+		AttachmentGraceMs: c.AttachmentGraceMs, DiskBudgetBytes: c.DiskBudgetBytes, ScrubIndex: c.ScrubIndex, BackupsIndex: c.BackupsIndex,
 	}
 }
 

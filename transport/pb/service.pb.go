@@ -455,6 +455,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Waits
 	//	*ReadRequest_Tree
 	//	*ReadRequest_Advice
+	//	*ReadRequest_Erasure
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1075,6 +1076,15 @@ func (x *ReadRequest) GetAdvice() *AdviceQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetErasure() *ErasureQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Erasure); ok {
+			return x.Erasure
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1311,6 +1321,10 @@ type ReadRequest_Advice struct {
 	Advice *AdviceQuery `protobuf:"bytes,172,opt,name=advice,proto3,oneof"`
 }
 
+type ReadRequest_Erasure struct {
+	Erasure *ErasureQuery `protobuf:"bytes,173,opt,name=erasure,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1426,6 +1440,8 @@ func (*ReadRequest_Waits) isReadRequest_Query() {}
 func (*ReadRequest_Tree) isReadRequest_Query() {}
 
 func (*ReadRequest_Advice) isReadRequest_Query() {}
+
+func (*ReadRequest_Erasure) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5194,6 +5210,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Waits
 	//	*ReadResponse_Tree
 	//	*ReadResponse_Advice
+	//	*ReadResponse_Erasure
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5821,6 +5838,15 @@ func (x *ReadResponse) GetAdvice() *AdviceAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetErasure() *ErasureAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Erasure); ok {
+			return x.Erasure
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -6057,6 +6083,10 @@ type ReadResponse_Advice struct {
 	Advice *AdviceAnswer `protobuf:"bytes,172,opt,name=advice,proto3,oneof"`
 }
 
+type ReadResponse_Erasure struct {
+	Erasure *ErasureAnswer `protobuf:"bytes,173,opt,name=erasure,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -6172,6 +6202,8 @@ func (*ReadResponse_Waits) isReadResponse_Answer() {}
 func (*ReadResponse_Tree) isReadResponse_Answer() {}
 
 func (*ReadResponse_Advice) isReadResponse_Answer() {}
+
+func (*ReadResponse_Erasure) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11612,6 +11644,7 @@ type NodeState struct {
 	Attachments        *AttachmentStoreState  `protobuf:"bytes,35,opt,name=attachments,proto3" json:"attachments,omitempty"`
 	VolumeBytes        uint64                 `protobuf:"varint,44,opt,name=volume_bytes,json=volumeBytes,proto3" json:"volume_bytes,omitempty"`    // what its data may take on disk; 0: its data is in memory, or not known
 	VolumeCopies       uint32                 `protobuf:"varint,45,opt,name=volume_copies,json=volumeCopies,proto3" json:"volume_copies,omitempty"` // how many copies of the boards that volume must hold
+	Scrub              *ScrubState            `protobuf:"bytes,46,opt,name=scrub,proto3" json:"scrub,omitempty"`                                    // unset: it does not run yet
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -11933,6 +11966,13 @@ func (x *NodeState) GetVolumeCopies() uint32 {
 	return 0
 }
 
+func (x *NodeState) GetScrub() *ScrubState {
+	if x != nil {
+		return x.Scrub
+	}
+	return nil
+}
+
 // RoundTrip is what one node measures of its link to the Raft port of another.
 type RoundTrip struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12007,6 +12047,7 @@ type BackupState struct {
 	Failure       string                 `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"`                         // why the last attempt failed; "": it did not
 	OldestFile    string                 `protobuf:"bytes,9,opt,name=oldest_file,json=oldestFile,proto3" json:"oldest_file,omitempty"` // the oldest backup that the node keeps; "": there is none yet
 	OldestWallMs  int64                  `protobuf:"varint,10,opt,name=oldest_wall_ms,json=oldestWallMs,proto3" json:"oldest_wall_ms,omitempty"`
+	Indexes       []uint64               `protobuf:"varint,11,rep,packed,name=indexes,proto3" json:"indexes,omitempty"` // for each of its files, the last log entry in it; 0: not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12109,6 +12150,13 @@ func (x *BackupState) GetOldestWallMs() int64 {
 		return x.OldestWallMs
 	}
 	return 0
+}
+
+func (x *BackupState) GetIndexes() []uint64 {
+	if x != nil {
+		return x.Indexes
+	}
+	return nil
 }
 
 type NodesRequest struct {
@@ -14089,7 +14137,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x19transport/pb/advice.proto\x1a\x17transport/pb/tree.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x19transport/pb/advice.proto\x1a\x18transport/pb/erase.proto\x1a\x17transport/pb/tree.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -14101,7 +14149,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
-	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xa3\x1a\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xdc\x1a\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -14174,7 +14222,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05steps\x18\x88\x01 \x01(\v2\x18.raftboard.v1.StepsQueryH\x00R\x05steps\x121\n" +
 	"\x05waits\x18\xaa\x01 \x01(\v2\x18.raftboard.v1.WaitsQueryH\x00R\x05waits\x12.\n" +
 	"\x04tree\x18\xab\x01 \x01(\v2\x17.raftboard.v1.TreeQueryH\x00R\x04tree\x124\n" +
-	"\x06advice\x18\xac\x01 \x01(\v2\x19.raftboard.v1.AdviceQueryH\x00R\x06adviceB\a\n" +
+	"\x06advice\x18\xac\x01 \x01(\v2\x19.raftboard.v1.AdviceQueryH\x00R\x06advice\x127\n" +
+	"\aerasure\x18\xad\x01 \x01(\v2\x1a.raftboard.v1.ErasureQueryH\x00R\aerasureB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"\x84\x01\n" +
@@ -14474,7 +14523,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xa0\x1b\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xda\x1b\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -14547,7 +14596,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05steps\x18\x88\x01 \x01(\v2\x19.raftboard.v1.StepsAnswerH\x00R\x05steps\x122\n" +
 	"\x05waits\x18\xaa\x01 \x01(\v2\x19.raftboard.v1.WaitsAnswerH\x00R\x05waits\x12/\n" +
 	"\x04tree\x18\xab\x01 \x01(\v2\x18.raftboard.v1.TreeAnswerH\x00R\x04tree\x125\n" +
-	"\x06advice\x18\xac\x01 \x01(\v2\x1a.raftboard.v1.AdviceAnswerH\x00R\x06adviceB\b\n" +
+	"\x06advice\x18\xac\x01 \x01(\v2\x1a.raftboard.v1.AdviceAnswerH\x00R\x06advice\x128\n" +
+	"\aerasure\x18\xad\x01 \x01(\v2\x1b.raftboard.v1.ErasureAnswerH\x00R\aerasureB\b\n" +
 	"\x06answer\"\xa0\x02\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -15053,8 +15103,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x13smallest_node_bytes\x18\x06 \x01(\x04R\x11smallestNodeBytes\x12\x1d\n" +
 	"\n" +
 	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\x12\x16\n" +
-	"\x06copies\x18\b \x01(\rR\x06copies\"\xfe\n" +
-	"\n" +
+	"\x06copies\x18\b \x01(\rR\x06copies\"\xae\v\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -15100,11 +15149,12 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"roundTrips\x12D\n" +
 	"\vattachments\x18# \x01(\v2\".raftboard.v1.AttachmentStoreStateR\vattachments\x12!\n" +
 	"\fvolume_bytes\x18, \x01(\x04R\vvolumeBytes\x12#\n" +
-	"\rvolume_copies\x18- \x01(\rR\fvolumeCopies\"V\n" +
+	"\rvolume_copies\x18- \x01(\rR\fvolumeCopies\x12.\n" +
+	"\x05scrub\x18. \x01(\v2\x18.raftboard.v1.ScrubStateR\x05scrub\"V\n" +
 	"\tRoundTrip\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x0e\n" +
 	"\x02ms\x18\x02 \x01(\x01R\x02ms\x12 \n" +
-	"\vunreachable\x18\x03 \x01(\bR\vunreachable\"\xbb\x02\n" +
+	"\vunreachable\x18\x03 \x01(\bR\vunreachable\"\xd5\x02\n" +
 	"\vBackupState\x12\x19\n" +
 	"\bevery_ms\x18\x01 \x01(\x03R\aeveryMs\x12\x12\n" +
 	"\x04keep\x18\x02 \x01(\rR\x04keep\x12\x1c\n" +
@@ -15118,7 +15168,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\voldest_file\x18\t \x01(\tR\n" +
 	"oldestFile\x12$\n" +
 	"\x0eoldest_wall_ms\x18\n" +
-	" \x01(\x03R\foldestWallMs\"\x0e\n" +
+	" \x01(\x03R\foldestWallMs\x12\x18\n" +
+	"\aindexes\x18\v \x03(\x04R\aindexes\"\x0e\n" +
 	"\fNodesRequest\">\n" +
 	"\rNodesResponse\x12-\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x17.raftboard.v1.NodeStateR\x05nodes\"0\n" +
@@ -15515,74 +15566,77 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*WaitsQuery)(nil),           // 185: raftboard.v1.WaitsQuery
 	(*TreeQuery)(nil),            // 186: raftboard.v1.TreeQuery
 	(*AdviceQuery)(nil),          // 187: raftboard.v1.AdviceQuery
-	(pb.LeaseState)(0),           // 188: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 189: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 190: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 191: raftboard.board.v1.NamespaceCounts
-	(*pb.Spending)(nil),          // 192: raftboard.board.v1.Spending
-	(*pb.Ended)(nil),             // 193: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 194: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 195: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 196: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 197: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 198: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 199: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 200: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 201: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 202: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 203: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 204: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 205: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 206: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 207: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 208: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 209: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 210: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 211: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 212: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 213: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 214: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 215: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 216: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 217: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 218: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 219: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 220: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 221: raftboard.v1.StepsAnswer
-	(*WaitsAnswer)(nil),          // 222: raftboard.v1.WaitsAnswer
-	(*TreeAnswer)(nil),           // 223: raftboard.v1.TreeAnswer
-	(*pb.Entry)(nil),             // 224: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 225: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 226: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 227: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 228: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 229: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 230: raftboard.board.v1.Count
-	(*Notice)(nil),               // 231: raftboard.v1.Notice
-	(*StartAdvice)(nil),          // 232: raftboard.v1.StartAdvice
-	(Verdict)(0),                 // 233: raftboard.v1.Verdict
-	(*StuckAdvice)(nil),          // 234: raftboard.v1.StuckAdvice
-	(*pb.Wording)(nil),           // 235: raftboard.board.v1.Wording
-	(*pb.Attachment)(nil),        // 236: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 237: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 238: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 239: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 240: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 241: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 242: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),             // 243: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 244: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 245: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 246: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 247: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 248: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 249: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 250: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 251: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 252: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 253: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 254: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 255: raftboard.board.v1.Actor
+	(*ErasureQuery)(nil),         // 188: raftboard.v1.ErasureQuery
+	(pb.LeaseState)(0),           // 189: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 190: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 191: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 192: raftboard.board.v1.NamespaceCounts
+	(*pb.Spending)(nil),          // 193: raftboard.board.v1.Spending
+	(*pb.Ended)(nil),             // 194: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 195: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 196: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 197: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 198: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 199: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 200: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 201: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 202: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 203: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 204: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 205: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 206: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 207: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 208: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 209: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 210: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 211: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 212: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 213: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 214: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 215: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 216: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 217: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 218: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 219: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 220: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 221: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 222: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 223: raftboard.v1.WaitsAnswer
+	(*TreeAnswer)(nil),           // 224: raftboard.v1.TreeAnswer
+	(*ErasureAnswer)(nil),        // 225: raftboard.v1.ErasureAnswer
+	(*pb.Entry)(nil),             // 226: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 227: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 228: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 229: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 230: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 231: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 232: raftboard.board.v1.Count
+	(*Notice)(nil),               // 233: raftboard.v1.Notice
+	(*StartAdvice)(nil),          // 234: raftboard.v1.StartAdvice
+	(Verdict)(0),                 // 235: raftboard.v1.Verdict
+	(*StuckAdvice)(nil),          // 236: raftboard.v1.StuckAdvice
+	(*pb.Wording)(nil),           // 237: raftboard.board.v1.Wording
+	(*pb.Attachment)(nil),        // 238: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 239: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 240: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 241: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 242: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 243: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 244: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),             // 245: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 246: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 247: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 248: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 249: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 250: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 251: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 252: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 253: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 254: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 255: raftboard.v1.AttachmentStoreState
+	(*ScrubState)(nil),           // 256: raftboard.v1.ScrubState
+	(*pb.Node)(nil),              // 257: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 258: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	161, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -15647,296 +15701,299 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	185, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
 	186, // 60: raftboard.v1.ReadRequest.tree:type_name -> raftboard.v1.TreeQuery
 	187, // 61: raftboard.v1.ReadRequest.advice:type_name -> raftboard.v1.AdviceQuery
-	188, // 62: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	189, // 63: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	14,  // 64: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
-	17,  // 65: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	190, // 66: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	191, // 67: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	192, // 68: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
-	193, // 69: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	28,  // 70: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	68,  // 71: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	29,  // 72: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	29,  // 73: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	29,  // 74: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	29,  // 75: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	194, // 76: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	31,  // 77: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	33,  // 78: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	34,  // 79: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	195, // 80: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	191, // 81: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	37,  // 82: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	196, // 83: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
-	36,  // 84: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
-	29,  // 85: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	197, // 86: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	39,  // 87: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	41,  // 88: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	198, // 89: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	199, // 90: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	162, // 91: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 92: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	193, // 93: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	62,  // 94: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	63,  // 95: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	65,  // 96: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	66,  // 97: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	67,  // 98: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	77,  // 99: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	78,  // 100: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	79,  // 101: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	85,  // 102: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	100, // 103: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	87,  // 104: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	89,  // 105: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	88,  // 106: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	96,  // 107: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	97,  // 108: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	84,  // 109: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	69,  // 110: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	74,  // 111: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 112: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	91,  // 113: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	94,  // 114: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	92,  // 115: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	93,  // 116: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	95,  // 117: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	59,  // 118: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	200, // 119: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	201, // 120: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	202, // 121: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	203, // 122: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	204, // 123: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	205, // 124: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	206, // 125: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	207, // 126: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	208, // 127: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	209, // 128: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	43,  // 129: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	210, // 130: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 131: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 132: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 133: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 134: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 135: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	38,  // 136: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	40,  // 137: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	211, // 138: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	212, // 139: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	213, // 140: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	214, // 141: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	215, // 142: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	216, // 143: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	217, // 144: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	218, // 145: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	219, // 146: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	220, // 147: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	221, // 148: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	222, // 149: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
-	223, // 150: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
-	70,  // 151: raftboard.v1.ReadResponse.advice:type_name -> raftboard.v1.AdviceAnswer
-	224, // 152: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	225, // 153: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	226, // 154: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	194, // 155: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	227, // 156: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	224, // 157: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	194, // 158: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	64,  // 159: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	224, // 160: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	225, // 161: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	194, // 162: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	68,  // 163: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	225, // 164: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	195, // 165: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	228, // 166: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	229, // 167: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	191, // 168: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	225, // 169: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 170: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	230, // 171: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	73,  // 172: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	72,  // 173: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	71,  // 174: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
-	231, // 175: raftboard.v1.AdviceAnswer.notices:type_name -> raftboard.v1.Notice
-	232, // 176: raftboard.v1.AdviceAnswer.start:type_name -> raftboard.v1.StartAdvice
-	233, // 177: raftboard.v1.AdviceAnswer.verdict:type_name -> raftboard.v1.Verdict
-	69,  // 178: raftboard.v1.AdviceAnswer.queue:type_name -> raftboard.v1.QueueAnswer
-	234, // 179: raftboard.v1.AdviceAnswer.stuck:type_name -> raftboard.v1.StuckAdvice
-	235, // 180: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
-	76,  // 181: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	75,  // 182: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	76,  // 183: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
-	194, // 184: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	194, // 185: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	195, // 186: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	229, // 187: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	236, // 188: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	236, // 189: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	237, // 190: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	230, // 191: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	235, // 192: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
-	238, // 193: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	239, // 194: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	191, // 195: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	240, // 196: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	80,  // 197: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	241, // 198: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	191, // 199: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	238, // 200: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	242, // 201: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	82,  // 202: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	81,  // 203: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	235, // 204: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	226, // 205: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	243, // 206: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 207: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	224, // 208: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	224, // 209: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	194, // 210: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	194, // 211: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	83,  // 212: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	86,  // 213: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	244, // 214: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	194, // 215: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	224, // 216: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	194, // 217: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	90,  // 218: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	99,  // 219: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	224, // 220: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	245, // 221: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	246, // 222: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	247, // 223: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	248, // 224: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	91,  // 225: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	249, // 226: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	99,  // 227: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	98,  // 228: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	228, // 229: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	230, // 230: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	229, // 231: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	235, // 232: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	250, // 233: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	251, // 234: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	225, // 235: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 236: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 237: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	102, // 238: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	101, // 239: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 240: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	61,  // 241: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	104, // 242: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	103, // 243: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	143, // 244: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 245: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	189, // 246: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	109, // 247: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	224, // 248: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	110, // 249: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	111, // 250: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	113, // 251: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	162, // 252: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	194, // 253: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	143, // 254: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	105, // 255: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	106, // 256: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	112, // 257: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	238, // 258: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	224, // 259: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	194, // 260: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	116, // 261: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	117, // 262: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	118, // 263: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	252, // 264: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	244, // 265: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	123, // 266: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 267: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	86,  // 268: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	121, // 269: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 270: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 271: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	125, // 272: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	124, // 273: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	253, // 274: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	123, // 275: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 276: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	121, // 277: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 278: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 279: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	254, // 280: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	255, // 281: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	254, // 282: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 283: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	254, // 284: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 285: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	254, // 286: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	144, // 287: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	254, // 288: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	254, // 289: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 290: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	254, // 291: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	161, // 292: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	151, // 293: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	162, // 294: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 295: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	152, // 296: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	162, // 297: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	123, // 298: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	101, // 299: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 300: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 301: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	105, // 302: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	107, // 303: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	114, // 304: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	119, // 305: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	126, // 306: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	128, // 307: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	130, // 308: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	132, // 309: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	134, // 310: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	136, // 311: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	138, // 312: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	140, // 313: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	142, // 314: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	145, // 315: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	147, // 316: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	149, // 317: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	151, // 318: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	153, // 319: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	155, // 320: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	159, // 321: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	157, // 322: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	103, // 323: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 324: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	61,  // 325: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	106, // 326: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	108, // 327: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	115, // 328: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	120, // 329: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	127, // 330: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	129, // 331: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	131, // 332: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	133, // 333: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	135, // 334: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	137, // 335: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	139, // 336: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	141, // 337: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	143, // 338: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	146, // 339: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	148, // 340: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	150, // 341: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	152, // 342: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	154, // 343: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	156, // 344: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	160, // 345: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	158, // 346: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	323, // [323:347] is the sub-list for method output_type
-	299, // [299:323] is the sub-list for method input_type
-	299, // [299:299] is the sub-list for extension type_name
-	299, // [299:299] is the sub-list for extension extendee
-	0,   // [0:299] is the sub-list for field type_name
+	188, // 62: raftboard.v1.ReadRequest.erasure:type_name -> raftboard.v1.ErasureQuery
+	189, // 63: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	190, // 64: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	14,  // 65: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
+	17,  // 66: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	191, // 67: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	192, // 68: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	193, // 69: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
+	194, // 70: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	28,  // 71: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	68,  // 72: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	29,  // 73: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	29,  // 74: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	29,  // 75: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	29,  // 76: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	195, // 77: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	31,  // 78: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	33,  // 79: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	34,  // 80: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	196, // 81: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	192, // 82: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	37,  // 83: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	197, // 84: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	36,  // 85: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
+	29,  // 86: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	198, // 87: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	39,  // 88: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	41,  // 89: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	199, // 90: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	200, // 91: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	162, // 92: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 93: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	194, // 94: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	62,  // 95: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	63,  // 96: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	65,  // 97: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	66,  // 98: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	67,  // 99: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	77,  // 100: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	78,  // 101: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	79,  // 102: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	85,  // 103: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	100, // 104: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	87,  // 105: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	89,  // 106: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	88,  // 107: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	96,  // 108: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	97,  // 109: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	84,  // 110: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	69,  // 111: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	74,  // 112: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 113: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	91,  // 114: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	94,  // 115: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	92,  // 116: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	93,  // 117: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	95,  // 118: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	59,  // 119: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	201, // 120: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	202, // 121: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	203, // 122: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	204, // 123: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	205, // 124: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	206, // 125: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	207, // 126: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	208, // 127: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	209, // 128: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	210, // 129: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	43,  // 130: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	211, // 131: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 132: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 133: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 134: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 135: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 136: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	38,  // 137: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	40,  // 138: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	212, // 139: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	213, // 140: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	214, // 141: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	215, // 142: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	216, // 143: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	217, // 144: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	218, // 145: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	219, // 146: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	220, // 147: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	221, // 148: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	222, // 149: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	223, // 150: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	224, // 151: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
+	70,  // 152: raftboard.v1.ReadResponse.advice:type_name -> raftboard.v1.AdviceAnswer
+	225, // 153: raftboard.v1.ReadResponse.erasure:type_name -> raftboard.v1.ErasureAnswer
+	226, // 154: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	227, // 155: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	228, // 156: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	195, // 157: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	229, // 158: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	226, // 159: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	195, // 160: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	64,  // 161: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	226, // 162: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	227, // 163: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	195, // 164: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	68,  // 165: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	227, // 166: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	196, // 167: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	230, // 168: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	231, // 169: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	192, // 170: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	227, // 171: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 172: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	232, // 173: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	73,  // 174: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	72,  // 175: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	71,  // 176: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
+	233, // 177: raftboard.v1.AdviceAnswer.notices:type_name -> raftboard.v1.Notice
+	234, // 178: raftboard.v1.AdviceAnswer.start:type_name -> raftboard.v1.StartAdvice
+	235, // 179: raftboard.v1.AdviceAnswer.verdict:type_name -> raftboard.v1.Verdict
+	69,  // 180: raftboard.v1.AdviceAnswer.queue:type_name -> raftboard.v1.QueueAnswer
+	236, // 181: raftboard.v1.AdviceAnswer.stuck:type_name -> raftboard.v1.StuckAdvice
+	237, // 182: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
+	76,  // 183: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	75,  // 184: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	76,  // 185: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
+	195, // 186: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	195, // 187: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	196, // 188: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	231, // 189: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	238, // 190: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	238, // 191: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	239, // 192: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	232, // 193: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	237, // 194: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
+	240, // 195: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	241, // 196: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	192, // 197: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	242, // 198: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	80,  // 199: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	243, // 200: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	192, // 201: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	240, // 202: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	244, // 203: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	82,  // 204: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	81,  // 205: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	237, // 206: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	228, // 207: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	245, // 208: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 209: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	226, // 210: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	226, // 211: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	195, // 212: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	195, // 213: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	83,  // 214: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	86,  // 215: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	246, // 216: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	195, // 217: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	226, // 218: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	195, // 219: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	90,  // 220: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	99,  // 221: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	226, // 222: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	247, // 223: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	248, // 224: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	249, // 225: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	250, // 226: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	91,  // 227: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	251, // 228: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	99,  // 229: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	98,  // 230: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	230, // 231: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	232, // 232: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	231, // 233: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	237, // 234: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	252, // 235: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	253, // 236: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	227, // 237: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 238: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 239: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	102, // 240: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	101, // 241: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 242: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	61,  // 243: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	104, // 244: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	103, // 245: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	143, // 246: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 247: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	190, // 248: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	109, // 249: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	226, // 250: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	110, // 251: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	111, // 252: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	113, // 253: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	162, // 254: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	195, // 255: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	143, // 256: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	105, // 257: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	106, // 258: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	112, // 259: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	240, // 260: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	226, // 261: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	195, // 262: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	116, // 263: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	117, // 264: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	118, // 265: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	254, // 266: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	246, // 267: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	123, // 268: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 269: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	86,  // 270: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	121, // 271: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 272: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 273: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	125, // 274: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	124, // 275: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	255, // 276: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	256, // 277: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
+	123, // 278: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 279: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	121, // 280: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 281: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 282: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	257, // 283: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	258, // 284: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	257, // 285: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 286: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	257, // 287: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 288: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	257, // 289: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	144, // 290: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	257, // 291: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	257, // 292: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 293: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	257, // 294: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	161, // 295: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	151, // 296: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	162, // 297: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 298: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	152, // 299: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	162, // 300: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	123, // 301: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	101, // 302: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 303: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 304: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	105, // 305: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	107, // 306: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	114, // 307: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	119, // 308: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	126, // 309: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	128, // 310: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	130, // 311: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	132, // 312: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	134, // 313: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	136, // 314: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	138, // 315: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	140, // 316: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	142, // 317: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	145, // 318: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	147, // 319: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	149, // 320: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	151, // 321: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	153, // 322: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	155, // 323: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	159, // 324: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	157, // 325: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	103, // 326: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 327: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	61,  // 328: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	106, // 329: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	108, // 330: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	115, // 331: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	120, // 332: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	127, // 333: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	129, // 334: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	131, // 335: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	133, // 336: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	135, // 337: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	137, // 338: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	139, // 339: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	141, // 340: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	143, // 341: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	146, // 342: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	148, // 343: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	150, // 344: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	152, // 345: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	154, // 346: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	156, // 347: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	160, // 348: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	158, // 349: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	326, // [326:350] is the sub-list for method output_type
+	302, // [302:326] is the sub-list for method input_type
+	302, // [302:302] is the sub-list for extension type_name
+	302, // [302:302] is the sub-list for extension extendee
+	0,   // [0:302] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -15950,6 +16007,7 @@ func file_transport_pb_service_proto_init() {
 	file_transport_pb_blackboard_proto_init()
 	file_transport_pb_attempts_proto_init()
 	file_transport_pb_advice_proto_init()
+	file_transport_pb_erase_proto_init()
 	file_transport_pb_tree_proto_init()
 	file_transport_pb_waits_proto_init()
 	file_transport_pb_landing_proto_init()
@@ -16013,6 +16071,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Waits)(nil),
 		(*ReadRequest_Tree)(nil),
 		(*ReadRequest_Advice)(nil),
+		(*ReadRequest_Erasure)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[58].OneofWrappers = []any{
@@ -16074,6 +16133,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Waits)(nil),
 		(*ReadResponse_Tree)(nil),
 		(*ReadResponse_Advice)(nil),
+		(*ReadResponse_Erasure)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[77].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[98].OneofWrappers = []any{

@@ -1,0 +1,96 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"raftboard/client/partway"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// EraseOptions are the options of Erase. The zero value erases, and leaves the nodes to scrub their disks afterwards.
+type EraseOptions struct {
+	DryRun bool // only say what would be erased
+	// Wait is how long to wait for all nodes to scrub their disks, as in [Cluster.AwaitScrub]. With 0, Erase does not wait.
+	Wait     time.Duration
+	Backups  bool         // also have the nodes replace their scheduled backups, which takes an operator of the whole cluster
+	Progress func(Erased) // gets the totals after each command
+}
+
+// Erased describes what Erase has removed, or would remove.
+type Erased struct {
+	Records uint64 // keys, versions, messages, files and phases
+	Results uint64 // other keys and versions, with results or partial work of the items among them
+	Bytes   uint64
+	Running uint64 // attempts that were stopped
+	Copies  uint64 // inputs that triggers had copied from them
+
+	Matches    []string // the first 100 records
+	Citing     []string // the first 100 records that stay, although they cite those or were sent to or from their items
+	MoreCiting uint64
+	Boards     []string // other boards, such as forks, on which a target matches too
+
+	ScrubPoint uint64 // for [Cluster.AwaitScrub]; 0 if nothing was erased
+	Scrubbed   *Scrub // nil unless Erase has waited
+}
+
+// Erase removes records for good, in every mode and state, and stops the jobs of the items among them. A target is a pattern, a key,
+// KEY@VERSION, msg:NUMBER, file:PATH or phase:ID. Unless each target matches something, Erase fails with ErrNotFound and changes nothing.
+//
+// It works in several bounded commands. After an error, Erased counts those that were acknowledged, and a second call with the
+// targets that are left removes the rest.
+//
+// The caller must be an operator.
+func (b *Board) Erase(ctx context.Context, targets []string, opts EraseOptions) (Erased, error) {
+	query := &wirepb.ReadRequest_Erasure{Erasure: &wirepb.ErasureQuery{Targets: targets}}
+	resp, _, err := b.read(ctx, ReadOptions{}, &wirepb.ReadRequest{Query: query})
+	if err != nil {
+		return Erased{}, err
+	}
+	found := resp.GetErasure()
+	total := Erased{Matches: found.Matches, Citing: found.Citing, MoreCiting: found.MoreCiting, Boards: found.Boards}
+	if opts.DryRun {
+		total.Records, total.Results, total.Bytes, total.Running, total.Copies = found.Records, found.Results, found.Bytes, found.Running, found.Copies
+		return total, nil
+	}
+	ctx = WithIdempotencyKey(partway.Track(ctx), "") // one key cannot identify several commands
+	if err := b.eraseInSteps(ctx, targets, &total, opts.Progress); err != nil {
+		return total, ofAllCommands(ctx, err)
+	}
+	if opts.Backups {
+		point, err := b.c.Cluster().Scrub(ctx, ScrubOptions{Backups: true})
+		if err != nil {
+			return total, ofAllCommands(ctx, err)
+		}
+		total.ScrubPoint = point
+	}
+	if opts.Wait > 0 {
+		total.Scrubbed = new(Scrub)
+		*total.Scrubbed, err = b.c.Cluster().AwaitScrub(ctx, total.ScrubPoint, opts.Wait)
+	}
+	return total, err
+}
+
+// eraseInSteps opens no loop, because a closed board takes none.
+func (b *Board) eraseInSteps(ctx context.Context, targets []string, total *Erased, progress func(Erased)) error {
+	for from := ""; ; {
+		res, err := b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Erase{Erase: &boardpb.Erase{Targets: targets, From: from}}})
+		if err != nil {
+			return err
+		}
+		tally := res.GetTally()
+		total.Records += tally.GetPurged()
+		total.Results += tally.GetPurgedResults()
+		total.Bytes += tally.GetPurgedBytes()
+		total.Running += tally.GetHeld()
+		total.Copies += tally.GetWithdrawn()
+		total.ScrubPoint = max(total.ScrubPoint, res.Version)
+		if progress != nil {
+			progress(*total)
+		}
+		if from = res.Key; from == "" {
+			return nil
+		}
+	}
+}

@@ -1,0 +1,5 @@
+package erase
+
+import "raftboard/fsm/state"
+
+func (e *eraser) file(state.Ref) bool { return false }
