@@ -80,6 +80,9 @@ type Config struct {
 	// Progress is told how many percent of a snapshot this node has read, and what for, also while
 	// Open runs. Several goroutines may call it. It must not block.
 	Progress func(doing string, percent int)
+	// ScrubSteps run in order at the end of each scrub, one scrub at a time. They are given here so that no scrub misses one.
+	// A step whose owner is made after Open must wait for that owner.
+	ScrubSteps []ScrubStep
 	// Die is told of what this node cannot go on from. It ends the process, or at least the
 	// goroutine that calls it. It must not wait for Close.
 	Die func(error)
@@ -128,6 +131,7 @@ type Node struct {
 	roles    *roles
 	transfer transferWatch
 	space    space
+	scrubber scrubber
 	caught   atomic.Bool           // this node has been where the leader was after it heard of it
 	opened   atomic.Bool           // raft is there
 	doubt    atomic.Pointer[error] // set while no majority of voters agrees on a digest

@@ -39,6 +39,7 @@ type Status struct {
 	// RoundTrips has the shortest recent round trip to the Raft port of each other member, by id, or -1 if the
 	// member does not answer there. A member that was not measured yet is missing.
 	RoundTrips map[string]time.Duration
+	Scrub      ScrubState
 }
 
 // Contact is what a leader knows of another member.
@@ -69,6 +70,7 @@ func (n *Node) Status() Status {
 	lost := n.lostWritesWarning()
 	s.Warning, s.LostWrites = cmp.Or(lost, n.snapshotWarning(s.SnapshotIndex)), lost != ""
 	s.RoundTrips = n.transport.trips.all()
+	s.Scrub = n.ScrubState()
 	n.statusMembers(&s)
 	return s
 }
