@@ -35,8 +35,11 @@ var (
 			return stored.End(s.BeginTxn(state.ClusterBoard, c), o)
 		}})
 	attachmentSweepOp = newOp(operation[*boardpb.AttachmentSweep]{level: state.Level4, role: nodesOnly, manage: stored.Sweep,
+		usesLevel7: func(o *boardpb.AttachmentSweep) bool {
+			return len(o.ErasedFiles)+len(o.ErasedUploads)+len(o.Unclaimed) > 0 || o.SweptIndex > 0
+		},
 		check: func(o *boardpb.AttachmentSweep) *boardpb.Result {
-			if n := max(len(o.Files), len(o.Abandoned), len(o.Deleted)); n > stored.MaxSwept {
+			if n := max(len(o.Files), len(o.Abandoned), len(o.Deleted), len(o.ErasedFiles), len(o.ErasedUploads), len(o.Unclaimed)); n > stored.MaxSwept {
 				return bad("attachment_sweep", "a list has %d elements; send at most %d at a time", n, stored.MaxSwept)
 			}
 			return nil

@@ -310,10 +310,15 @@ func (x *UploadEnd) GetReplaces() string {
 // AttachmentSweep names records to bring up to date. The state machine judges them as it finds them, so a sweep that
 // comes late does no harm. It removes no file while a fork or a restore runs. Each list has at most 256 elements.
 type AttachmentSweep struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Files         []string               `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`         // hashes. A file that has had no users for the grace period goes, and its upload is discarded
-	Abandoned     []string               `protobuf:"bytes,2,rep,name=abandoned,proto3" json:"abandoned,omitempty"` // uploads to discard, unless they were renewed
-	Deleted       []string               `protobuf:"bytes,3,rep,name=deleted,proto3" json:"deleted,omitempty"`     // discarded uploads whose bytes are gone, so their records go too
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Files     []string               `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`         // hashes. A file that has had no users for the grace period goes, and its upload is discarded
+	Abandoned []string               `protobuf:"bytes,2,rep,name=abandoned,proto3" json:"abandoned,omitempty"` // uploads to discard, unless they were renewed
+	Deleted   []string               `protobuf:"bytes,3,rep,name=deleted,proto3" json:"deleted,omitempty"`     // discarded uploads whose bytes are gone, so their records go too
+	// Feature level 7.
+	ErasedFiles   []string `protobuf:"bytes,4,rep,name=erased_files,json=erasedFiles,proto3" json:"erased_files,omitempty"`       // hashes of files that lose their grace period, unless a board uses them
+	ErasedUploads []string `protobuf:"bytes,5,rep,name=erased_uploads,json=erasedUploads,proto3" json:"erased_uploads,omitempty"` // uploads that may hold erased content
+	Unclaimed     []string `protobuf:"bytes,6,rep,name=unclaimed,proto3" json:"unclaimed,omitempty"`                              // hashes of erased files that no write is expected to attach any more
+	SweptIndex    uint64   `protobuf:"varint,7,opt,name=swept_index,json=sweptIndex,proto3" json:"swept_index,omitempty"`         // earlier sweeps have named all that was unused at this ClusterRecord.backups_index
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -369,6 +374,34 @@ func (x *AttachmentSweep) GetDeleted() []string {
 	return nil
 }
 
+func (x *AttachmentSweep) GetErasedFiles() []string {
+	if x != nil {
+		return x.ErasedFiles
+	}
+	return nil
+}
+
+func (x *AttachmentSweep) GetErasedUploads() []string {
+	if x != nil {
+		return x.ErasedUploads
+	}
+	return nil
+}
+
+func (x *AttachmentSweep) GetUnclaimed() []string {
+	if x != nil {
+		return x.Unclaimed
+	}
+	return nil
+}
+
+func (x *AttachmentSweep) GetSweptIndex() uint64 {
+	if x != nil {
+		return x.SweptIndex
+	}
+	return 0
+}
+
 // Upload is the record of bytes in the store that belong to no file: not yet, or no longer.
 type Upload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -380,6 +413,7 @@ type Upload struct {
 	TMs           int64                  `protobuf:"varint,6,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`  // of the last renewal
 	Discarded     bool                   `protobuf:"varint,7,opt,name=discarded,proto3" json:"discarded,omitempty"` // this is final, so any node may delete the bytes
 	Sha256        string                 `protobuf:"bytes,8,opt,name=sha256,proto3" json:"sha256,omitempty"`        // if it is known
+	Erased        bool                   `protobuf:"varint,9,opt,name=erased,proto3" json:"erased,omitempty"`       // a scrub waits until it is attached or its bytes are gone (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -470,6 +504,13 @@ func (x *Upload) GetSha256() string {
 	return ""
 }
 
+func (x *Upload) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
+}
+
 // StoredFile is the record of one content, however many versions and boards refer to it.
 type StoredFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -481,6 +522,7 @@ type StoredFile struct {
 	Boards        []string               `protobuf:"bytes,6,rep,name=boards,proto3" json:"boards,omitempty"`                        // those that refer to it, sorted. A sweep adds forks and restores, and takes boards away
 	AwaitedBy     []string               `protobuf:"bytes,7,rep,name=awaited_by,json=awaitedBy,proto3" json:"awaited_by,omitempty"` // those for which it was uploaded, and which have not attached it yet
 	TMs           int64                  `protobuf:"varint,8,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`                  // of its last upload, or of the sweep that found its last reference gone
+	Erased        bool                   `protobuf:"varint,9,opt,name=erased,proto3" json:"erased,omitempty"`                       // it has no grace period, unless the next sweep finds that a board uses it (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -571,6 +613,13 @@ func (x *StoredFile) GetTMs() int64 {
 	return 0
 }
 
+func (x *StoredFile) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
+}
+
 var File_fsm_pb_attachments_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_attachments_proto_rawDesc = "" +
@@ -599,11 +648,16 @@ const file_fsm_pb_attachments_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06sha256\x18\x02 \x01(\tR\x06sha256\x12\x16\n" +
 	"\x06ticket\x18\x03 \x01(\tR\x06ticket\x12\x1a\n" +
-	"\breplaces\x18\x04 \x01(\tR\breplaces\"_\n" +
+	"\breplaces\x18\x04 \x01(\tR\breplaces\"\xe8\x01\n" +
 	"\x0fAttachmentSweep\x12\x14\n" +
 	"\x05files\x18\x01 \x03(\tR\x05files\x12\x1c\n" +
 	"\tabandoned\x18\x02 \x03(\tR\tabandoned\x12\x18\n" +
-	"\adeleted\x18\x03 \x03(\tR\adeleted\"\xbf\x01\n" +
+	"\adeleted\x18\x03 \x03(\tR\adeleted\x12!\n" +
+	"\ferased_files\x18\x04 \x03(\tR\verasedFiles\x12%\n" +
+	"\x0eerased_uploads\x18\x05 \x03(\tR\rerasedUploads\x12\x1c\n" +
+	"\tunclaimed\x18\x06 \x03(\tR\tunclaimed\x12\x1f\n" +
+	"\vswept_index\x18\a \x01(\x04R\n" +
+	"sweptIndex\"\xd7\x01\n" +
 	"\x06Upload\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
@@ -612,7 +666,8 @@ const file_fsm_pb_attachments_proto_rawDesc = "" +
 	"\x04size\x18\x05 \x01(\x04R\x04size\x12\x11\n" +
 	"\x04t_ms\x18\x06 \x01(\x03R\x03tMs\x12\x1c\n" +
 	"\tdiscarded\x18\a \x01(\bR\tdiscarded\x12\x16\n" +
-	"\x06sha256\x18\b \x01(\tR\x06sha256\"\xc8\x01\n" +
+	"\x06sha256\x18\b \x01(\tR\x06sha256\x12\x16\n" +
+	"\x06erased\x18\t \x01(\bR\x06erased\"\xe0\x01\n" +
 	"\n" +
 	"StoredFile\x12\x16\n" +
 	"\x06sha256\x18\x01 \x01(\tR\x06sha256\x12\x12\n" +
@@ -623,7 +678,8 @@ const file_fsm_pb_attachments_proto_rawDesc = "" +
 	"\x06boards\x18\x06 \x03(\tR\x06boards\x12\x1d\n" +
 	"\n" +
 	"awaited_by\x18\a \x03(\tR\tawaitedBy\x12\x11\n" +
-	"\x04t_ms\x18\b \x01(\x03R\x03tMsB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\x04t_ms\x18\b \x01(\x03R\x03tMs\x12\x16\n" +
+	"\x06erased\x18\t \x01(\bR\x06erasedB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_attachments_proto_rawDescOnce sync.Once

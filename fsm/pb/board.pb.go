@@ -14654,9 +14654,10 @@ type ClusterRecord struct {
 	MemoryFloorBytes  uint64                 `protobuf:"varint,13,opt,name=memory_floor_bytes,json=memoryFloorBytes,proto3" json:"memory_floor_bytes,omitempty"`    // the least that it then is: room for what the cluster held when it rose to level 3
 	AttachmentGraceMs int64                  `protobuf:"varint,14,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3" json:"attachment_grace_ms,omitempty"` // how long a file outlives its last reference; 0: 30 days (feature level 4)
 	DiskBudgetBytes   uint64                 `protobuf:"varint,15,opt,name=disk_budget_bytes,json=diskBudgetBytes,proto3" json:"disk_budget_bytes,omitempty"`       // as an operator set it; 0: it follows the smallest member's volume (feature level 6)
-	// Feature level 7. Both are indexes of log entries, and only rise.
+	// Feature level 7. All are indexes of log entries, and only rise.
 	ScrubIndex    uint64 `protobuf:"varint,16,opt,name=scrub_index,json=scrubIndex,proto3" json:"scrub_index,omitempty"`       // the scrub point: each node removes from its disk all that was gone at this entry
 	BackupsIndex  uint64 `protobuf:"varint,17,opt,name=backups_index,json=backupsIndex,proto3" json:"backups_index,omitempty"` // each node replaces its scheduled backups from before this entry
+	SweptIndex    uint64 `protobuf:"varint,18,opt,name=swept_index,json=sweptIndex,proto3" json:"swept_index,omitempty"`       // the last backups_index for which the unused attachments have lost their grace period
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14806,6 +14807,13 @@ func (x *ClusterRecord) GetScrubIndex() uint64 {
 func (x *ClusterRecord) GetBackupsIndex() uint64 {
 	if x != nil {
 		return x.BackupsIndex
+	}
+	return 0
+}
+
+func (x *ClusterRecord) GetSweptIndex() uint64 {
+	if x != nil {
+		return x.SweptIndex
 	}
 	return 0
 }
@@ -20169,7 +20177,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x11\n" +
 	"\x04t_ms\x18\x03 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x04 \x01(\x03R\x06wallMs\x12\x18\n" +
-	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xa0\x05\n" +
+	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xc1\x05\n" +
 	"\rClusterRecord\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x02 \x01(\x03R\x06wallMs\x12$\n" +
@@ -20190,7 +20198,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x11disk_budget_bytes\x18\x0f \x01(\x04R\x0fdiskBudgetBytes\x12\x1f\n" +
 	"\vscrub_index\x18\x10 \x01(\x04R\n" +
 	"scrubIndex\x12#\n" +
-	"\rbackups_index\x18\x11 \x01(\x04R\fbackupsIndex\"\xab\x04\n" +
+	"\rbackups_index\x18\x11 \x01(\x04R\fbackupsIndex\x12\x1f\n" +
+	"\vswept_index\x18\x12 \x01(\x04R\n" +
+	"sweptIndex\"\xab\x04\n" +
 	"\bCounters\x12\x12\n" +
 	"\x04sets\x18\x01 \x01(\x04R\x04sets\x12\x18\n" +
 	"\aappends\x18\x02 \x01(\x04R\aappends\x12\x18\n" +

@@ -30,6 +30,7 @@ type storeIndex struct {
 	bytes    totals // by board, what counts against its limit; under ClusterBoard, the size of all files
 	arriving totals // the part of those bytes which is not attached yet
 	uploads  totals // the ids of the uploads that became files
+	erased   int    // the files and uploads for which a scrub waits
 }
 
 func (e *encoder) upload(board string, v *boardpb.Upload) Sum {
@@ -53,6 +54,9 @@ func (b *board) storeMemory() uint64 {
 
 // followUpload adds an upload to the index, or with sign -1 takes it out. u may be nil.
 func (s *storeIndex) followUpload(u *boardpb.Upload, sign int) {
+	if u.GetErased() {
+		s.erased += sign
+	}
 	if u.GetBoard() != "" && !u.Discarded {
 		s.bytes.add(u.Board, u.Size, sign)
 		s.arriving.add(u.Board, u.Size, sign)
@@ -63,6 +67,9 @@ func (s *storeIndex) followUpload(u *boardpb.Upload, sign int) {
 func (s *storeIndex) followFile(f *boardpb.StoredFile, sign int) {
 	if f == nil {
 		return
+	}
+	if f.Erased {
+		s.erased += sign
 	}
 	s.uploads.add(f.Upload, 1, sign)
 	for _, name := range f.AwaitedBy {

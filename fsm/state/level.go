@@ -238,6 +238,7 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 // constant: the same for feature level 7.
 var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"AskedKeys":        1,
+	"AttachmentSweep":  4,
 	"AttemptLog":       29,
 	"Awaited":          17,
 	"BudgetCharge":     5,
@@ -264,6 +265,8 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Selection":        8,
 	"SnapshotRecord":   95,
 	"Spending":         16,
+	"StoredFile":       9,
+	"Upload":           9,
 	"Tally":            19,
 	"TriggerAdd":       9,
 	"WaitFor":          8,

@@ -93,7 +93,7 @@ func (b *board) publish(at uint64) *published {
 		current: b.current.publish(), authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
 		statuses: b.statuses.publish(), neededBy: b.neededBy.publish(), wide: b.publishWide(), followers: b.followers.publish(),
 		locks: b.locks.publish(), sentBack: b.sentBack.publish(), loopsByName: b.loopsByName.publish(),
-		references: b.references.publish(), storedBytes: b.publishStoredBytes(),
+		references: b.references.publish(), storedBytes: b.publishStoredBytes(), erasedFiles: b.erasedFiles(),
 		outdated: b.lineage.outdated.publish(), owed: b.lineage.owed.publish(), naming: b.lineage.ancestry.naming.publish(), shortcuts: b.publishShortcuts(),
 		awaited: b.suspend.waits.publish(), asked: b.suspend.asked.publish(), family: b.publishFamily(),
 	})

@@ -20,6 +20,7 @@ type publishedTrees struct {
 	authors     *authorMap
 	references  *numberMap
 	storedBytes *numberMap
+	erasedFiles int
 	owed        *numberMap
 	naming      *stringSet
 	awaited     *stringSet

@@ -40,6 +40,9 @@ func (s survey) abandonedAt(u *boardpb.Upload) int64 {
 	if u == nil || u.Discarded {
 		return never
 	}
+	if u.Erased {
+		return u.TMs + leastAwaitedMs
+	}
 	return u.TMs + min(mostIdleMs, max(s.graceMs, leastIdleMs))
 }
 
@@ -47,6 +50,10 @@ func (s survey) removedAt(f *boardpb.StoredFile) int64 {
 	switch {
 	case len(f.Boards) > 0 || !s.complete:
 		return never
+	case f.Erased && len(f.AwaitedBy) > 0: // an erasure must not fail the write that is about to attach it
+		return never
+	case f.Erased:
+		return 0
 	case len(f.AwaitedBy) > 0:
 		return f.TMs + max(s.graceMs, leastAwaitedMs)
 	}
@@ -74,10 +81,12 @@ func Plan(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDue
 		}
 		return t <= nowT
 	}
+	sweeps = s.planErasure(v, due)
 	var files, abandoned []string
 	for f := range v.StoredFiles() {
 		usersChanged := !slices.Equal(f.Boards, s.users[f.Sha256])
-		if usersChanged || due(min(s.removedAt(f), awaitedUntil(f))) {
+		outlivesErasure := f.Erased && len(f.Boards) > 0
+		if usersChanged || outlivesErasure || due(min(s.removedAt(f), awaitedUntil(f))) {
 			files = append(files, f.Sha256)
 		}
 	}
@@ -98,9 +107,14 @@ func Plan(v *state.View, nowT int64) (sweeps []*boardpb.AttachmentSweep, nextDue
 // Sweep brings the records of the files and uploads that o lists up to date.
 func Sweep(st *state.State, c *boardpb.Command, o *boardpb.AttachmentSweep) *boardpb.Result {
 	s := survey{graceMs: cmp.Or(st.Cluster().AttachmentGraceMs, limits.DefaultAttachmentGraceMs)}
-	s.users, s.complete = st.FileUsers(o.Files)
+	files := slices.Concat(o.Files, o.ErasedFiles, o.Unclaimed)
+	s.users, s.complete = st.FileUsers(files)
+	if o.SweptIndex > st.Cluster().SweptIndex {
+		st.SetCluster(func(c *boardpb.ClusterRecord) { c.SweptIndex = min(o.SweptIndex, c.BackupsIndex) })
+	}
 	x := st.BeginTxn(state.ClusterBoard, c)
-	for _, sha := range o.Files {
+	markErased(x, o)
+	for _, sha := range files {
 		if f := x.StoredFile(sha); f != nil {
 			x.PutStoredFile(f.Sha256, s.swept(x, proto.CloneOf(f)))
 		}
@@ -129,6 +143,9 @@ func (s survey) swept(x *state.Txn, f *boardpb.StoredFile) *boardpb.StoredFile {
 		f.TMs = x.T()
 	}
 	f.Boards = s.users[f.Sha256]
+	if len(f.Boards) > 0 { // the file is another record's, and backups of that record need the grace period
+		f.Erased = false
+	}
 	if s.removedAt(f) > x.T() {
 		return f
 	}

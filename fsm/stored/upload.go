@@ -63,12 +63,15 @@ func End(x *state.Txn, o *boardpb.UploadEnd) *boardpb.Result {
 		return ended()
 	case f == nil: // the content is new
 		f = &boardpb.StoredFile{Sha256: o.Sha256, Size: u.Size, Owner: u.Owner, Upload: u.Id, Ticket: o.Ticket}
+		f.Erased = u.Erased && u.Board != "" // without a board nothing awaits it, so it would go before a restore can use it
 		x.PutUpload(u.Id, nil)
 	case f.Upload == o.Replaces: // the upload is meant to repair the file, so its bytes replace the old ones
 		discardBytesOf(x, f)
 		f.Owner, f.Upload = u.Owner, u.Id
 		x.PutUpload(u.Id, nil)
 	default:
+		u = proto.CloneOf(u)
+		u.Erased = u.Erased || f.Erased
 		discard(x, u, o.Sha256) // the store has this content already
 	}
 	// Note that the upload's board has yet to attach the file.
@@ -100,5 +103,5 @@ func discard(x *state.Txn, u *boardpb.Upload, sha string) {
 }
 
 func discardBytesOf(x *state.Txn, f *boardpb.StoredFile) {
-	discard(x, &boardpb.Upload{Id: f.Upload, Owner: f.Owner, Size: f.Size, TMs: x.T()}, f.Sha256)
+	discard(x, &boardpb.Upload{Id: f.Upload, Owner: f.Owner, Size: f.Size, TMs: x.T(), Erased: f.Erased}, f.Sha256)
 }
