@@ -2,8 +2,10 @@ package client
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"raftboard/client/keynames"
 	"raftboard/client/partway"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -31,6 +33,9 @@ type Erased struct {
 	MoreCiting uint64
 	Boards     []string // other boards, such as forks, on which a target matches too
 
+	// Replayed says that an earlier call had the same idempotency key. The counts include what that call has erased, but the lists do not.
+	Replayed bool
+
 	ScrubPoint uint64 // for [Cluster.AwaitScrub]; 0 if nothing was erased
 	Scrubbed   *Scrub // nil unless Erase has waited
 }
@@ -39,27 +44,37 @@ type Erased struct {
 // KEY@VERSION, msg:NUMBER, file:PATH or phase:ID. Unless each target matches something, Erase fails with ErrNotFound and changes nothing.
 //
 // It works in several bounded commands. After an error, Erased counts those that were acknowledged, and a second call with the
-// targets that are left removes the rest.
+// targets that are left removes the rest. So does the same call under the same key of [WithIdempotencyKey], even if nothing is left.
 //
 // The caller must be an operator.
 func (b *Board) Erase(ctx context.Context, targets []string, opts EraseOptions) (Erased, error) {
 	query := &wirepb.ReadRequest_Erasure{Erasure: &wirepb.ErasureQuery{Targets: targets}}
 	resp, _, err := b.read(ctx, ReadOptions{}, &wirepb.ReadRequest{Query: query})
-	if err != nil {
+	// An earlier call with this key may have erased the targets. Only the command can tell, and otherwise it is refused in the same way.
+	key := stringFrom(ctx, identityKey)
+	mayBeErased := key != "" && !opts.DryRun && errors.Is(err, ErrNotFound)
+	if err != nil && !mayBeErased {
 		return Erased{}, err
 	}
 	found := resp.GetErasure()
-	total := Erased{Matches: found.Matches, Citing: found.Citing, MoreCiting: found.MoreCiting, Boards: found.Boards}
+	total := Erased{Matches: found.GetMatches(), Citing: found.GetCiting(), MoreCiting: found.GetMoreCiting(), Boards: found.GetBoards()}
 	if opts.DryRun {
 		total.Records, total.Results, total.Bytes, total.Running, total.Copies = found.Records, found.Results, found.Bytes, found.Running, found.Copies
 		return total, nil
 	}
-	ctx = WithIdempotencyKey(partway.Track(ctx), "") // one key cannot identify several commands
-	if err := b.eraseInSteps(ctx, targets, &total, opts.Progress); err != nil {
+	ctx = partway.Track(ctx)
+	nextCommand := func() context.Context { // one key cannot identify several commands
+		keyed := WithIdempotencyKey(ctx, key)
+		key = keynames.NextSubkey(key)
+		return keyed
+	}
+	err = b.eraseInSteps(nextCommand, targets, &total, opts.Progress)
+	total.Replayed = total.Replayed && key != "" // otherwise the client has repeated a command of this very call
+	if err != nil {
 		return total, ofAllCommands(ctx, err)
 	}
 	if opts.Backups {
-		point, err := b.c.Cluster().Scrub(ctx, ScrubOptions{Backups: true})
+		point, err := b.c.Cluster().Scrub(nextCommand(), ScrubOptions{Backups: true})
 		if err != nil {
 			return total, ofAllCommands(ctx, err)
 		}
@@ -73,9 +88,9 @@ func (b *Board) Erase(ctx context.Context, targets []string, opts EraseOptions) 
 }
 
 // eraseInSteps opens no loop, because a closed board takes none.
-func (b *Board) eraseInSteps(ctx context.Context, targets []string, total *Erased, progress func(Erased)) error {
+func (b *Board) eraseInSteps(nextCommand func() context.Context, targets []string, total *Erased, progress func(Erased)) error {
 	for from := ""; ; {
-		res, err := b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Erase{Erase: &boardpb.Erase{Targets: targets, From: from}}})
+		res, err := b.Do(nextCommand(), &boardpb.Command{Op: &boardpb.Command_Erase{Erase: &boardpb.Erase{Targets: targets, From: from}}})
 		if err != nil {
 			return err
 		}
@@ -86,6 +101,7 @@ func (b *Board) eraseInSteps(ctx context.Context, targets []string, total *Erase
 		total.Running += tally.GetHeld()
 		total.Copies += tally.GetWithdrawn()
 		total.ScrubPoint = max(total.ScrubPoint, res.Version)
+		total.Replayed = total.Replayed || res.Replayed
 		if progress != nil {
 			progress(*total)
 		}

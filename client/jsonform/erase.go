@@ -7,6 +7,7 @@ func Erased(e client.Erased, dryRun bool) Object {
 	o := Obj("dry_run", dryRun, "records", e.Records, "results", e.Results, "bytes", e.Bytes, "running", e.Running, "copies", e.Copies,
 		"matches", e.Matches, "citing", e.Citing, "more_citing", e.MoreCiting, "boards", e.Boards)
 	o.AddSet("scrub_point", e.ScrubPoint)
+	o.AddSet("replayed", e.Replayed)
 	if e.Scrubbed != nil {
 		o.Add("scrub", Scrub(*e.Scrubbed))
 	}

@@ -214,8 +214,7 @@ func (q *request) sendProblem(err error) {
 	if e, ok := errors.AsType[statusError](err); ok {
 		status = e.status
 	}
-	partial, _ := errors.AsType[partialError](err)
-	call, more := q.call(), partial.changes
+	call, more := q.call(), furtherMembers(err)
 	if namespace := q.explainUndeclared(&call, res); namespace != nil {
 		more.Add("add_namespace", namespace)
 	}

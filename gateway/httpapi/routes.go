@@ -11,7 +11,7 @@ func (a *api) groups() []group {
 	return []group{
 		a.indexRoutes(),
 		claimRoutes(), batchRoutes(), syncRoutes(),
-		queueRoutes(),
+		queueRoutes(), eraseRoutes(),
 		loopRoutes(),
 		lockRoutes(), inboxRoutes(),
 		hookRoutes(),

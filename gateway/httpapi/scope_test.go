@@ -174,7 +174,7 @@ var sampleValues = map[string][]string{
 	"pattern": {"claims/red/**", "claims/red/made-*", "claims/**"}, "prefix": {"claims/red"}, "text": {"task"}, "about": {"task"}, "query": {"task"},
 	"lease": {"LEASE"}, "id": {"LOOP"}, "loop": {"LOOP"}, "feeders": {"0"}, "from_rev": {"0"}, "from": {"0"}, "after_rev": {"0"}, "name": {"w"},
 	"phase": {"p"}, "path": {"/shared_memory/a", "shared_memory/a"}, "sequence": {"1"}, "version_read": {"1"}, "board": {"default"},
-	"patterns": {"claims/red/**", "claims/**"}, "watch": {"lease:claims/red/**", "lease:claims/**"}, "holder": {"boss"},
+	"patterns": {"claims/red/**", "claims/**"}, "watch": {"lease:claims/red/**", "lease:claims/**"}, "holder": {"boss"}, "scrub_point": {"1"},
 }
 
 func samplesOf(name string) (values []string) {
@@ -257,11 +257,11 @@ var postedReads = map[string][]string{
 // writeRoutes is a constant: all other routes that are no GET.
 var writeRoutes = strings.Fields(`acceptItems acceptMessages addCounts addNamespace addTrigger answerItem appendItem archiveMessages beginExecution cancelItems closeBoard
 	closeLoop compactBoard completeClaim completePhase createBoard createInvitation createToken definePhases deleteBoard
-	deleteKey dropWatermark editItems endMember failClaim finishBatch forgetLanes forkBoard importWatermarks invalidateRecord
+	deleteKey dropWatermark editItems endMember erase failClaim finishBatch forgetLanes forkBoard importWatermarks invalidateRecord
 	keepFailedFiles lockPaths lockPhase markRead notePresent openLoop pauseSchedule postDigest postItems postMessage purgeItems
 	putAttachment releaseClaim releaseItems releasePathLock removeTrigger renewBatch renewClaim renewLoop renewPathLock
 	renewPhase reopenPhase replaceSettings reportBatch reportClaim reportConflict resolveConflict resumeSchedule retryItems
-	revokeToken runTxn sendMessage setDiskBudget setKey setMemoryBudget setQueueRule settleConflict startMember stepDown
+	revokeToken runTxn scrub sendMessage setDiskBudget setKey setMemoryBudget setQueueRule settleConflict startMember stepDown
 	storeSteps unlockPaths unlockPhase uploadAttachment waitFor writePhase`)
 
 // everyRouteRead lists the requests for each route. A body follows its request after a line break.

@@ -20,6 +20,12 @@ type partialError struct {
 
 func (e partialError) Unwrap() error { return e.error }
 
+// furtherMembers returns those of a partialError, and nil for any other error.
+func furtherMembers(err error) jsonform.Object {
+	partial, _ := errors.AsType[partialError](err)
+	return partial.changes
+}
+
 // withSteeredCounts makes a refusal of the client's ErrPartial, so that `curl -f` fails.
 func withSteeredCounts(partial error, total client.Steered, replayed bool) error {
 	refused, _ := errors.AsType[*client.Error](partial)

@@ -334,6 +334,7 @@ var rules = []rule{
 	{after: "request_id_reused", step: "correct_input", http: "send a new Idempotency-Key with each new request, and the same one only with an exact repeat"},
 
 	// The cluster.
+	{after: "unavailable", when: field("unscrubbed"), step: "wait"},
 	{after: "unavailable", when: field("tls"), step: "ask_operator", tool: askUser},
 	{when: func(r refusal) bool { return r.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN }, step: "check_outcome",
 		shell: "it may have been done: look before you repeat it; {status} shows how the cluster is",

@@ -405,6 +405,22 @@ export type Entry = {
   value?: unknown;
 };
 
+export type Erased = {
+  dry_run: boolean;
+  records: number;
+  results: number;
+  bytes: number;
+  running: number;
+  copies: number;
+  matches: string[];
+  citing: string[];
+  more_citing: number;
+  boards: string[];
+  replayed?: boolean;
+  scrub?: Scrub;
+  scrub_point?: number;
+};
+
 export type Event = {
   rev: number;
   sub: number;
@@ -1098,6 +1114,12 @@ export type Observation = {
   version?: number;
 };
 
+export type OlderBackups = {
+  node: string;
+  directory: string;
+  files: number;
+};
+
 export type PathLock = {
   path: string;
   holder: string;
@@ -1110,6 +1132,11 @@ export type PathLock = {
   since?: string;
   ttl_ms?: number;
   waiting?: boolean;
+};
+
+export type PendingScrub = {
+  node: string;
+  why: string;
 };
 
 export type Phase = {
@@ -1209,6 +1236,7 @@ export type Problem = {
   done?: number;
   duplicate_of?: string;
   ended?: Ended[];
+  erased?: Erased;
   expires_in_ms?: number;
   failed_guard?: number;
   failed_op?: number;
@@ -1271,6 +1299,7 @@ export type Problem = {
   retry_after_ms?: number;
   rev?: number;
   rule?: string;
+  scrub?: Scrub;
   skipped?: number;
   stale?: number;
   text?: string;
@@ -1527,6 +1556,12 @@ export type Run = {
   ended_at?: string;
   perhaps_removed?: number;
   removed?: number;
+};
+
+export type Scrub = {
+  scrub_point: number;
+  pending: PendingScrub[];
+  older_backups: OlderBackups[];
 };
 
 export type Selected = {
@@ -2221,6 +2256,8 @@ export interface Answers {
     keys: DiffRow[];
     next?: string;
   };
+  /** POST /v1/boards/{board}/erase */
+  erase: Erased;
   /** GET /v1/boards/{board}/events */
   getEvents: EventPage;
   /** GET /v1/boards/{board}/executions */
@@ -3217,6 +3254,14 @@ export interface Answers {
   };
   /** PUT /v1/cluster/memory-budget */
   setMemoryBudget: Result;
+  /** GET /v1/cluster/scrub */
+  getScrub: Scrub;
+  /** POST /v1/cluster/scrub */
+  scrub: {
+    scrub_point: number;
+    older_backups?: OlderBackups[];
+    pending?: PendingScrub[];
+  };
   /** POST /v1/cluster/step-down */
   stepDown: {
     outcome: string;
