@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"raftboard/client/keynames"
@@ -32,10 +34,12 @@ type Erased struct {
 	Citing     []string // the first 100 records that stay, although they cite those or were sent to or from their items
 	MoreCiting uint64
 	Boards     []string // other boards, such as forks, on which a target matches too
+	Below      []string // patterns of deeper keys that stay, such as a/*/** for the target a/*
 
 	// Replayed says that an earlier call had the same idempotency key. The counts include what that call has erased, but the lists do not.
 	Replayed bool
 
+	IsComplete bool   // every record is gone, even if there is an error about the backups or the wait
 	ScrubPoint uint64 // for [Cluster.AwaitScrub]; 0 if nothing was erased
 	Scrubbed   *Scrub // nil unless Erase has waited
 }
@@ -48,16 +52,17 @@ type Erased struct {
 //
 // The caller must be an operator.
 func (b *Board) Erase(ctx context.Context, targets []string, opts EraseOptions) (Erased, error) {
-	query := &wirepb.ReadRequest_Erasure{Erasure: &wirepb.ErasureQuery{Targets: targets}}
-	resp, _, err := b.read(ctx, ReadOptions{}, &wirepb.ReadRequest{Query: query})
+	found, err := b.previewErasure(ctx, targets...)
 	// An earlier call with this key may have erased the targets. Only the command can tell, and otherwise it is refused in the same way.
 	key := stringFrom(ctx, identityKey)
 	mayBeErased := key != "" && !opts.DryRun && errors.Is(err, ErrNotFound)
 	if err != nil && !mayBeErased {
 		return Erased{}, err
 	}
-	found := resp.GetErasure()
 	total := Erased{Matches: found.GetMatches(), Citing: found.GetCiting(), MoreCiting: found.GetMoreCiting(), Boards: found.GetBoards()}
+	if total.Below, err = b.leftBelow(ctx, targets); err != nil {
+		return Erased{}, err
+	}
 	if opts.DryRun {
 		total.Records, total.Results, total.Bytes, total.Running, total.Copies = found.Records, found.Results, found.Bytes, found.Running, found.Copies
 		return total, nil
@@ -73,6 +78,7 @@ func (b *Board) Erase(ctx context.Context, targets []string, opts EraseOptions) 
 	if err != nil {
 		return total, ofAllCommands(ctx, err)
 	}
+	total.IsComplete = true
 	if opts.Backups {
 		point, err := b.c.Cluster().Scrub(nextCommand(), ScrubOptions{Backups: true})
 		if err != nil {
@@ -85,6 +91,34 @@ func (b *Board) Erase(ctx context.Context, targets []string, opts EraseOptions) 
 		*total.Scrubbed, err = b.c.Cluster().AwaitScrub(ctx, total.ScrubPoint, opts.Wait)
 	}
 	return total, err
+}
+
+func (b *Board) previewErasure(ctx context.Context, targets ...string) (*wirepb.ErasureAnswer, error) {
+	query := &wirepb.ReadRequest_Erasure{Erasure: &wirepb.ErasureQuery{Targets: targets}}
+	resp, _, err := b.read(ctx, ReadOptions{}, &wirepb.ReadRequest{Query: query})
+	return resp.GetErasure(), err
+}
+
+// leftBelow finds the keys below a target that no target covers. Whoever erases a/* or a may believe that a/b/c goes too.
+func (b *Board) leftBelow(ctx context.Context, targets []string) (patterns []string, _ error) {
+	for _, target := range targets {
+		below := target + "/**"
+		isRefOrDeep := strings.ContainsAny(target, ":@") || strings.HasSuffix(target, "**")
+		if isRefOrDeep || slices.Contains(targets, below) {
+			continue
+		}
+		found, err := b.previewErasure(ctx, below)
+		if survivable(err) { // any other error says that there are no such keys within the caller's reach
+			return nil, err
+		}
+		isLeft := func(key string) bool {
+			return !slices.ContainsFunc(targets, func(pattern string) bool { return keynames.Match(pattern, key) })
+		}
+		if slices.ContainsFunc(found.GetMatches(), isLeft) {
+			patterns = append(patterns, below)
+		}
+	}
+	return patterns, nil
 }
 
 // eraseInSteps opens no loop, because a closed board takes none.

@@ -51,7 +51,7 @@ system=linux wine=$root/tools/wine.sh
 runner=(env)
 if [ "${1:-}" = windows ]; then
   shift
-  set -- -skip OneRunSurvives "$@" # no part of that run depends on the worker's system
+  set -- -skip 'OneRunSurvives|Eras' "$@" # no part of those depends on the worker's system
   system=windows
   runner=("$wine" env)
   windows_program "$work/windows"

@@ -5,7 +5,7 @@ import "raftboard/client"
 // Erased describes what an erasure has removed, or would remove. The member scrub is there only if it has waited for the nodes.
 func Erased(e client.Erased, dryRun bool) Object {
 	o := Obj("dry_run", dryRun, "records", e.Records, "results", e.Results, "bytes", e.Bytes, "running", e.Running, "copies", e.Copies,
-		"matches", e.Matches, "citing", e.Citing, "more_citing", e.MoreCiting, "boards", e.Boards)
+		"matches", e.Matches, "citing", e.Citing, "more_citing", e.MoreCiting, "boards", e.Boards, "below", e.Below)
 	o.AddSet("scrub_point", e.ScrubPoint)
 	o.AddSet("replayed", e.Replayed)
 	if e.Scrubbed != nil {

@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/cluster"
 	"raftboard/cmd/raftboard/internal/data"
+	"raftboard/cmd/raftboard/internal/erase"
 	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/cmd/raftboard/internal/phases"
 	"raftboard/cmd/raftboard/internal/server"
@@ -60,7 +61,7 @@ raftboard results 'claims/*'`,
 	root.SetErr(a.console.Stderr)
 	a.g.Declare(root.PersistentFlags())
 	root.AddCommand(slices.Concat(
-		data.Commands(a.g, a.console, a.remote), backlog.Commands(a.g, a.console, a.remote),
+		data.Commands(a.g, a.console, a.remote), erase.Commands(a.console, a.remote), backlog.Commands(a.g, a.console, a.remote),
 		work.Commands(a.g, a.console, a.remote), steer.Commands(a.g, a.console, a.remote),
 		phases.Commands(a.g, a.console, a.remote), transcript.Commands(a.g, a.console, a.remote), team.Commands(a.g, a.console, a.remote),
 		agents.Commands(a.g, a.console, a.remote, version()), boards.Commands(a.g, a.console, a.remote),

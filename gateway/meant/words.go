@@ -85,6 +85,7 @@ var Words = []Word{
 	{"find, grep, query", "search TEXT…", "", "GET /find?text="},
 	{"export", "dump [PATTERN] -o json", "for a backup of the whole cluster, use snapshot save", "GET /keys?values"},
 	{"import, load", "post --to QUEUE --from FILE", "append --from loads findings, and board import loads a board's snapshot", ""},
+	{"redact, shred, forget, scrub, gdpr", "erase PATTERN", "erase KEY@VERSION removes one value", "POST /erase"},
 	{"reset, clear, flush, flushall, flushdb, wipe", "delete PATTERN", "cancel and purge empty a queue, and retry runs it again", ""},
 
 	{"rollback, revert, undo", "history KEY", "get KEY@1 reads version 1, and set with --if-version writes it anew", "GET /history/KEY"},

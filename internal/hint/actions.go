@@ -42,6 +42,7 @@ var Actions = map[string]Action{
 	"append":   {"append", "$1 $2", inLoop, "POST /append/$1"},
 	"mutate":   {"mutate", "$1", inLoop, ""},
 	"delete":   {"delete", "$1", onBoard, ""},
+	"erase":    {"erase", "$1", onBoard, `POST /erase with {"targets":[$1]}`},
 	"list":     {"list", "", readsBoard, "GET /keys"},
 	"dump":     {"dump", "", onBoard, "GET /keys?values"},
 	"history":  {"history", "$1", readsBoard, "GET /history/$1"},

@@ -16,10 +16,11 @@ import (
 func (a *app) purgeCommand() *cobra.Command {
 	var opts client.PurgeOptions
 	var state string
-	c := cli.Leaf(cli.Verb{Use: "purge PATTERN --state done|parked|cancelled", Short: "Remove done, parked or cancelled items for good, to make room",
+	c := cli.Leaf(cli.Verb{Use: "purge PATTERN --state done|parked|cancelled", Short: "Remove done, parked or cancelled items, to make room",
 		Long: `A purge cannot be undone, so save the output of "raftboard results" first. Items that an unfinished
 item needs stay. purge needs the orchestrator or operator role. An operator may also give a pattern
-of owned keys, such as 'results/**', to remove those alone.`,
+of owned keys, such as 'results/**', to remove those alone. The text leaves the nodes' disks within a
+day; "raftboard erase" removes it at once.`,
 		Example: `raftboard purge 'claims/*' --state done --older-than 7d --dry-run`,
 		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {

@@ -15,7 +15,7 @@ func acknowledges(cmd *cobra.Command, args []string) bool {
 		return false
 	}
 	switch strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") {
-	case "set", "append", "delete", "txn", "invalidate",
+	case "set", "append", "delete", "erase", "txn", "invalidate",
 		"post", "cancel", "retry", "edit", "accept", "purge", "work", "complete", "fail", "release", "heartbeat", "progress",
 		"loop keepalive", "loop close", "lock", "unlock", "login", "logout", "profile use",
 		"queue pause", "queue resume", "queue limit", "queue open", "queue finish",

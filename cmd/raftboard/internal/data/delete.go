@@ -23,7 +23,8 @@ with 7. With it, delete spares and names each key that you may not delete (exit 
 that is held, is needed, or has changed since the command began (exit code 4). It deletes the others.
 If nothing matches, it says so and exits with 0.
 
-For the items of a queue, see also cancel and purge.`,
+Earlier versions stay in the key's history, and erase removes those too. For the items of a queue,
+see also cancel and purge.`,
 		Example: `raftboard set plan/old 1
 raftboard delete plan/old
 raftboard delete 'plan/old-*' --yes`,

@@ -90,7 +90,7 @@ func sections(root *cobra.Command) (all []section) {
 		{"Share findings, search them and react to them", "append search trigger trace invalidate who-read"},
 		{"Run a work queue", "post work results claims why waits logs landing"},
 		{"Steer the work in a queue", "answer cancel failures retry accept edit queue purge"},
-		{"Read and write keys", "get set mutate list delete txn watch history diff dump"},
+		{"Read and write keys", "get set mutate list delete erase txn watch history diff dump"},
 		{"Connect an agent", "mcp agent-prompt view tool"},
 		{"Hold a lease from a script", "run claim complete fail release heartbeat loop needs progress step steps"},
 		{"Send messages and lock files", "who send inbox lock unlock locks"},
