@@ -172,7 +172,8 @@ func (w *queueWalk) retryItems() {
 	for _, item := range items {
 		l := w.board().Lease(item.key)
 		isClaimable := l.State == boardpb.LeaseState_LEASE_STATE_FREE || l.State == boardpb.LeaseState_LEASE_STATE_HELD
-		if isClaimable && (!l.Posted || l.Retried.GetNote() == "again") {
+		isBack := isClaimable || l.Lineage.GetLacksInput() // the board parks such an item again after the retry
+		if isBack && (!l.Posted || l.Retried.GetNote() == "again") {
 			back++
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -71,8 +72,11 @@ func TestFollowUpsAllowForOtherWriters(t *testing.T) {
 		}
 		r.settle()
 	}
-	if len(met) != len(boardpb.FollowUp_Kind_name)-5 { // other walks have those of triggers, feeders and waits
-		t.Errorf("the walks met only the follow-ups %v", met)
+	// Other walks have the follow-ups of triggers, feeders, waits and invalidations.
+	for name := range strings.FieldsSeq("STEERING COUNT UNMET FOLLOWERS UNLINK LOST OUTDATED JOB_STEPS USERS") {
+		if !met[boardpb.FollowUp_Kind(boardpb.FollowUp_Kind_value["KIND_"+name])] {
+			t.Errorf("the walks never met the follow-up %s", name)
+		}
 	}
 }
 
@@ -130,6 +134,9 @@ func checkStatuses(t *testing.T, before, b *state.Board) {
 			})
 			waits = waits || unmatched || b.OpenRule(p) != ""
 		})
+		if by := l.Lineage.GetHeldUpBy(); by != "" { // the result of a prerequisite is outdated
+			waits = waits || anyIsOutdated(b, by)
+		}
 		word := l.Status().Word()
 		if n := countSteps(b, key); n%60 != 0 || n > 0 && (word == "done" || !l.Posted) {
 			t.Fatalf("%v is %s, and shows %d steps", l, word, n)
@@ -139,4 +146,12 @@ func checkStatuses(t *testing.T, before, b *state.Board) {
 		}
 		return true
 	})
+}
+
+func anyIsOutdated(b *state.Board, pattern string) (found bool) {
+	b.Leases("", func(key string, l *boardpb.Lease) bool {
+		found = patternMatches(pattern, key) && lineage.StandingOf(l) == lineage.Outdated
+		return !found
+	})
+	return found
 }
