@@ -52,10 +52,10 @@ func Unlock(x *state.Txn, key string, generation uint64) *boardpb.Result {
 }
 
 // EndLock ends a lock, whoever holds it, because the work it is for has ended.
-func EndLock(x *state.Txn, key string) {
+func EndLock(x *state.Txn, key string, cause boardpb.EndedBy) {
 	expireLease(x, key) // what is due ended by itself
 	if l := x.Lease(key); l.GetState() == held {
-		l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_EXECUTION, "")
+		l = endLease(x, l, free, cause, "")
 		emitEnd(x, boardpb.Kind_KIND_FORCE_RELEASE, l, l.Previous[0])
 		if !endedLockLeavesLoop(x) {
 			lastLease(x, l.Previous[0].Loop) // a silent loop has no deadline of its own

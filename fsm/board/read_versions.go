@@ -55,6 +55,9 @@ func FileHistory(b *state.Board, id string, limit uint32, before uint64) (*Versi
 		p.offer(version, func() *boardpb.Entry {
 			e := state.EntryOfFile(f)
 			e.Version, e.Summary, e.Deleted = version, f.Path, f.Deleted
+			if f.Erased {
+				e.Summary += " " + state.ErasedText
+			}
 			if !f.Deleted {
 				e.Value, _ = json.Marshal(f.Text) // every string can be encoded
 			}
@@ -70,8 +73,12 @@ func PhaseHistory(b *state.Board, id string, limit uint32, before uint64) *Versi
 	p := newVersionPage(limit, before)
 	for _, d := range slices.Backward(b.PhaseVersions(id)) {
 		p.offer(d.Version, func() *boardpb.Entry {
-			return &boardpb.Entry{Key: state.PhaseKey(id), Version: d.Version, Value: d.Data, Author: d.Author, ActingFor: d.ActingFor,
+			e := &boardpb.Entry{Key: state.PhaseKey(id), Version: d.Version, Value: d.Data, Author: d.Author, ActingFor: d.ActingFor,
 				Loop: d.Loop, TMs: d.TMs, WallMs: d.WallMs, Rev: d.Rev, Execution: d.Execution}
+			if d.Erased {
+				e.Value, e.Deleted, e.Summary = nil, true, state.ErasedText
+			}
+			return e
 		})
 	}
 	return p

@@ -259,7 +259,7 @@ func recallValue(x *state.Txn, r *boardpb.Result) {
 		return
 	}
 	if id, phase := state.PhaseOf(r.Key); phase {
-		if d := x.PhaseData(id, r.Version); d != nil {
+		if d := x.PhaseData(id, r.Version); d != nil && !d.Erased {
 			DescribePhase(r, d)
 			return
 		}

@@ -32,11 +32,12 @@ func (e *eraser) target(t state.Target) bool {
 	case state.RefKey:
 		return e.version(t.Ref)
 	case state.RefMessage:
-		return e.message(t.Ref)
+		return hasMessage(e.x, t.Ref) && e.message(t.Ref)
 	case state.RefFile:
-		return e.file(t.Ref)
+		return hasFile(e.x, t.Ref) && e.file(t.Ref)
 	case state.RefPhase:
-		return e.phase(t.Ref)
+		_, finished := e.phase(t.Ref, "")
+		return finished && hasPhase(e.x, t.Ref)
 	}
 	return e.keys(t.Pattern)
 }

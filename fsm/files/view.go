@@ -55,7 +55,7 @@ func named(text string, byNumber func(uint64) *boardpb.File, byPath func(string)
 // Shown is the answer to a view of a file: the text of the lines asked for.
 func Shown(f *boardpb.File, viewRange []int64) *boardpb.Result {
 	r := &boardpb.Result{Outcome: ok, Key: state.FileKey(f.Number), Version: f.Version, Author: f.Author, AuthorWallMs: f.WallMs,
-		File: &boardpb.FileAnswer{Path: f.Path, Deleted: f.Deleted}}
+		File: &boardpb.FileAnswer{Path: f.Path, Deleted: f.Deleted, Erased: f.Erased}}
 	if f.Deleted {
 		return r
 	}

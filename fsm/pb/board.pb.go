@@ -10761,6 +10761,7 @@ type PhaseData struct {
 	WallMs        int64                  `protobuf:"varint,8,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	Rev           uint64                 `protobuf:"varint,9,opt,name=rev,proto3" json:"rev,omitempty"`
 	Execution     string                 `protobuf:"bytes,10,opt,name=execution,proto3" json:"execution,omitempty"`
+	Erased        bool                   `protobuf:"varint,11,opt,name=erased,proto3" json:"erased,omitempty"` // data is an empty object in the place of what was erased (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10863,6 +10864,13 @@ func (x *PhaseData) GetExecution() string {
 		return x.Execution
 	}
 	return ""
+}
+
+func (x *PhaseData) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
 }
 
 // PhaseConflict is what a supervisor is to decide, or has decided.
@@ -19697,7 +19705,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fcreated_wall_ms\x18\x11 \x01(\x03R\rcreatedWallMs\x12\x1c\n" +
 	"\tescalated\x18\x12 \x01(\bR\tescalated\x12\x1c\n" +
 	"\texecution\x18\x13 \x01(\tR\texecution\x12\x16\n" +
-	"\x06states\x18\x14 \x01(\x04R\x06states\"\xf6\x01\n" +
+	"\x06states\x18\x14 \x01(\x04R\x06states\"\x8e\x02\n" +
 	"\tPhaseData\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x12\n" +
@@ -19710,7 +19718,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\awall_ms\x18\b \x01(\x03R\x06wallMs\x12\x10\n" +
 	"\x03rev\x18\t \x01(\x04R\x03rev\x12\x1c\n" +
 	"\texecution\x18\n" +
-	" \x01(\tR\texecution\"\xd4\x04\n" +
+	" \x01(\tR\texecution\x12\x16\n" +
+	"\x06erased\x18\v \x01(\bR\x06erased\"\xd4\x04\n" +
 	"\rPhaseConflict\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05phase\x18\x02 \x01(\tR\x05phase\x12!\n" +

@@ -922,6 +922,7 @@ type File struct {
 	OtherRev      uint64                 `protobuf:"varint,14,opt,name=other_rev,json=otherRev,proto3" json:"other_rev,omitempty"` // the last change by another loop than that one; 0: none
 	OtherAuthor   string                 `protobuf:"bytes,15,opt,name=other_author,json=otherAuthor,proto3" json:"other_author,omitempty"`
 	MovedFrom     string                 `protobuf:"bytes,16,opt,name=moved_from,json=movedFrom,proto3" json:"moved_from,omitempty"` // the path before it was moved last; "": it never was
+	Erased        bool                   `protobuf:"varint,17,opt,name=erased,proto3" json:"erased,omitempty"`                       // it counts as deleted, also in each earlier state, and no text of it is kept (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1066,6 +1067,13 @@ func (x *File) GetMovedFrom() string {
 		return x.MovedFrom
 	}
 	return ""
+}
+
+func (x *File) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
 }
 
 // FileChange is one step of the files' history. It can be taken both ways: the bytes added
@@ -1931,6 +1939,7 @@ type FileAnswer struct {
 	Gone          []string               `protobuf:"bytes,15,rep,name=gone,proto3" json:"gone,omitempty"`                                // members whose last loop timed out since the loop was told last; they may return
 	UnseenFrom    uint32                 `protobuf:"varint,16,opt,name=unseen_from,json=unseenFrom,proto3" json:"unseen_from,omitempty"` // of a view of some lines: the loop must still view these before it has seen the file;
 	UnseenTo      uint32                 `protobuf:"varint,17,opt,name=unseen_to,json=unseenTo,proto3" json:"unseen_to,omitempty"`       // 0: none (feature level 3)
+	Erased        bool                   `protobuf:"varint,18,opt,name=erased,proto3" json:"erased,omitempty"`                           // with deleted: an operator has erased the file (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2082,6 +2091,13 @@ func (x *FileAnswer) GetUnseenTo() uint32 {
 		return x.UnseenTo
 	}
 	return 0
+}
+
+func (x *FileAnswer) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
 }
 
 type MemberEnded struct {
@@ -2347,7 +2363,7 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\x05polls\x18\x02 \x01(\bR\x05polls\"7\n" +
 	"\tMemberEnd\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06status\x18\x02 \x01(\tR\x06status\"\x98\x03\n" +
+	"\x06status\x18\x02 \x01(\tR\x06status\"\xb0\x03\n" +
 	"\x04File\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x18\n" +
@@ -2367,7 +2383,8 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\tother_rev\x18\x0e \x01(\x04R\botherRev\x12!\n" +
 	"\fother_author\x18\x0f \x01(\tR\votherAuthor\x12\x1d\n" +
 	"\n" +
-	"moved_from\x18\x10 \x01(\tR\tmovedFrom\"\x82\x02\n" +
+	"moved_from\x18\x10 \x01(\tR\tmovedFrom\x12\x16\n" +
+	"\x06erased\x18\x11 \x01(\bR\x06erased\"\x82\x02\n" +
 	"\n" +
 	"FileChange\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
@@ -2453,7 +2470,7 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\twindow_ms\x18\x06 \x01(\rR\bwindowMs\x12\x19\n" +
 	"\bany_rate\x18\a \x01(\bR\aanyRate\x12\x18\n" +
 	"\amembers\x18\b \x03(\tR\amembers\x12\x1e\n" +
-	"\vmax_wait_ms\x18\t \x01(\rR\tmaxWaitMs\"\x81\x04\n" +
+	"\vmax_wait_ms\x18\t \x01(\rR\tmaxWaitMs\"\x99\x04\n" +
 	"\n" +
 	"FileAnswer\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1b\n" +
@@ -2474,7 +2491,8 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\x04gone\x18\x0f \x03(\tR\x04gone\x12\x1f\n" +
 	"\vunseen_from\x18\x10 \x01(\rR\n" +
 	"unseenFrom\x12\x1b\n" +
-	"\tunseen_to\x18\x11 \x01(\rR\bunseenTo\"9\n" +
+	"\tunseen_to\x18\x11 \x01(\rR\bunseenTo\x12\x16\n" +
+	"\x06erased\x18\x12 \x01(\bR\x06erased\"9\n" +
 	"\vMemberEnded\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\"\x8f\x01\n" +

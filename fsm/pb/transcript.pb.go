@@ -859,7 +859,7 @@ func (x *MarkRead) GetLoop() string {
 	return ""
 }
 
-// Message is never changed.
+// Message is never changed, except that archiving or an erasure removes its text.
 type Message struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Sequence   uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"` // 1, 2, … on a board, over all desks
@@ -1048,6 +1048,7 @@ type Posted struct {
 	Sidecar       *Sidecar               `protobuf:"bytes,2,opt,name=sidecar,proto3" json:"sidecar,omitempty"`   // absent: nothing was found
 	Digest        *Digest                `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"`     // of a summary
 	Archived      *Archived              `protobuf:"bytes,4,opt,name=archived,proto3" json:"archived,omitempty"` // the message was archived, and this record is its stub
+	Erased        bool                   `protobuf:"varint,5,opt,name=erased,proto3" json:"erased,omitempty"`    // its text was erased; the sidecar keeps only what it took back (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1108,6 +1109,13 @@ func (x *Posted) GetArchived() *Archived {
 		return x.Archived
 	}
 	return nil
+}
+
+func (x *Posted) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
 }
 
 // Archived marks a stub: an archived message without its text, kept because other records depend on it.
@@ -1341,9 +1349,9 @@ type Digest struct {
 	From            uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
 	Through         uint64                 `protobuf:"varint,3,opt,name=through,proto3" json:"through,omitempty"`
 	Rows            uint64                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`
-	SourceHash      []byte                 `protobuf:"bytes,5,opt,name=source_hash,json=sourceHash,proto3" json:"source_hash,omitempty"`
-	Generation      uint64                 `protobuf:"varint,6,opt,name=generation,proto3" json:"generation,omitempty"`    // 1, or one more than the highest it replaces
-	Evidence        []uint64               `protobuf:"varint,7,rep,packed,name=evidence,proto3" json:"evidence,omitempty"` // messages of the part that hold evidence, the newest 512
+	SourceHash      []byte                 `protobuf:"bytes,5,opt,name=source_hash,json=sourceHash,proto3" json:"source_hash,omitempty"` // empty once a part of the source was erased
+	Generation      uint64                 `protobuf:"varint,6,opt,name=generation,proto3" json:"generation,omitempty"`                  // 1, or one more than the highest it replaces
+	Evidence        []uint64               `protobuf:"varint,7,rep,packed,name=evidence,proto3" json:"evidence,omitempty"`               // messages of the part that hold evidence, the newest 512
 	Pinned          []uint64               `protobuf:"varint,8,rep,packed,name=pinned,proto3" json:"pinned,omitempty"`
 	Replaces        []uint64               `protobuf:"varint,9,rep,packed,name=replaces,proto3" json:"replaces,omitempty"` // summaries of smaller parts
 	ProducedBy      string                 `protobuf:"bytes,10,opt,name=produced_by,json=producedBy,proto3" json:"produced_by,omitempty"`
@@ -1832,12 +1840,13 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\texecution\x18\x0f \x01(\tR\texecution\x128\n" +
 	"\tfrom_item\x18\x10 \x01(\v2\x1b.raftboard.board.v1.ItemRefR\bfromItem\x126\n" +
 	"\bto_items\x18\x11 \x03(\v2\x1b.raftboard.board.v1.ItemRefR\atoItems\x12\x15\n" +
-	"\x06to_all\x18\x12 \x01(\bR\x05toAll\"\xe4\x01\n" +
+	"\x06to_all\x18\x12 \x01(\bR\x05toAll\"\xfc\x01\n" +
 	"\x06Posted\x125\n" +
 	"\amessage\x18\x01 \x01(\v2\x1b.raftboard.board.v1.MessageR\amessage\x125\n" +
 	"\asidecar\x18\x02 \x01(\v2\x1b.raftboard.board.v1.SidecarR\asidecar\x122\n" +
 	"\x06digest\x18\x03 \x01(\v2\x1a.raftboard.board.v1.DigestR\x06digest\x128\n" +
-	"\barchived\x18\x04 \x01(\v2\x1c.raftboard.board.v1.ArchivedR\barchived\"N\n" +
+	"\barchived\x18\x04 \x01(\v2\x1c.raftboard.board.v1.ArchivedR\barchived\x12\x16\n" +
+	"\x06erased\x18\x05 \x01(\bR\x06erased\"N\n" +
 	"\bArchived\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\x04R\x06digest\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x18\n" +

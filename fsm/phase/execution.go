@@ -46,7 +46,7 @@ func leaveBehind(x *state.Txn) (r *boardpb.Result) {
 // refresh is a phase as its definition left it. That its data goes is a change of data, so its
 // version rises: what an earlier version says is never said by a later one (SPEC F-29).
 func refresh(x *state.Txn, p *boardpb.Phase) {
-	board.EndLock(x, state.PhaseKey(p.Id))
+	board.EndLock(x, state.PhaseKey(p.Id), boardpb.EndedBy_ENDED_BY_EXECUTION)
 	next := &boardpb.Phase{Id: p.Id, Name: p.Name, Status: pending, Version: p.Version, Dependencies: p.Dependencies,
 		Expected: p.Expected, Strict: p.Strict, CreatedWallMs: p.CreatedWallMs}
 	if len(parse(x.PhaseData(p.Id, p.Version))) > 0 {

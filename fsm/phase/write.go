@@ -143,9 +143,10 @@ func pass(x *state.Txn, p *boardpb.Phase, key string) (*boardpb.Phase, uint64, *
 // merge compares the patch with the current data: three ways, key by key (SPEC PH-13). It gives
 // the current data and what the patch changes of it.
 func merge(x *state.Txn, p *boardpb.Phase, o *boardpb.PhaseWrite, out *boardpb.Result) (current, changes object, r *boardpb.Result) {
-	newest := x.PhaseData(p.Id, p.Version)
-	c := compare(newest, x.PhaseData(p.Id, o.GetVersionRead()), p.Version, o)
-	if len(c.overlap) > 0 {
+	newest, read := x.PhaseData(p.Id, p.Version), x.PhaseData(p.Id, o.GetVersionRead())
+	c := compare(newest, read, p.Version, o)
+	madeFromErased := read.GetErased() && read != newest // it may repeat what was erased
+	if len(c.overlap) > 0 || madeFromErased {
 		return nil, nil, conflict(p, newest, o.GetVersionRead(), c.overlap)
 	}
 	out.Merged, out.Theirs = len(c.theirs) > 0, few(c.theirs)

@@ -280,6 +280,9 @@ func (e *encoder) file(board string, v *boardpb.File) Sum {
 	if v.MovedFrom != "" { // a file that was stored before there was this keeps its digest
 		e.str(v.MovedFrom)
 	}
+	if v.Erased {
+		e.added(17, 1)
+	}
 	return e.sum()
 }
 

@@ -76,7 +76,7 @@ func difference(old, now string) (at uint64, removed, added []byte) {
 func withText(f *boardpb.File, text string) *boardpb.File {
 	return &boardpb.File{Number: f.Number, Path: f.Path, Version: f.Version, Text: text, Deleted: f.Deleted, Author: f.Author,
 		ActingFor: f.ActingFor, Loop: f.Loop, Nested: f.Nested, TMs: f.TMs, WallMs: f.WallMs, Rev: f.Rev, Execution: f.Execution,
-		OtherRev: f.OtherRev, OtherAuthor: f.OtherAuthor, MovedFrom: f.MovedFrom}
+		OtherRev: f.OtherRev, OtherAuthor: f.OtherAuthor, MovedFrom: f.MovedFrom, Erased: f.Erased}
 }
 
 // undone is a file as it was before a step of its history; nil: it did not exist. It is not ok where
@@ -184,10 +184,10 @@ func (b *Board) FileVersion(number, version uint64) (found *boardpb.File) {
 }
 
 // FileStates calls each for the states of a file that are kept, the newest first, until it answers false. The newest may be a
-// deletion, which has the version of the text that it has deleted.
+// deletion, which has the version of the text that it has deleted. An erased file has only that state.
 func (b *Board) FileStates(number uint64, each func(*boardpb.File) bool) {
 	f := b.Today().File(number)
-	if f == nil || !each(f) {
+	if f == nil || !each(f) || f.Erased {
 		return
 	}
 	b.FileChanges(func(c *boardpb.FileChange) bool {
@@ -214,7 +214,7 @@ func (b *Board) FileByRef(ref Ref) (f *boardpb.File, oldest uint64) {
 		return f, 0
 	}
 	b.FileChanges(func(c *boardpb.FileChange) bool {
-		if c.File == number && c.Before != nil {
+		if c.File == number && c.Before != nil && !c.Before.Erased {
 			oldest = c.Before.Version
 		}
 		return true
@@ -285,6 +285,7 @@ func (s *soundness) files() {
 			was.count++
 			was.bytes += uint64(len(f.Text))
 		}
+		s.must(!f.Erased || f.Deleted, "file %d is erased, but not deleted", f.Number)
 		taken := !f.Deleted && paths[f.Path]
 		paths[f.Path] = paths[f.Path] || !f.Deleted
 		return s.must(key == revKey(f.Number, "") && f.Number > 0 && f.Number < h.next && f.Version > 0 && f.Version < most && f.Rev <= s.b.head.rev && within(f.TMs) &&

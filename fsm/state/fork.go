@@ -139,7 +139,7 @@ func (f *forking) pastPhases() {
 
 func (f *forking) phases() {
 	f.then.Phases("", func(_ string, p *boardpb.Phase) bool {
-		f.carry("phase", p, phaseOverhead)
+		f.carry("phase", f.phaseThen(p), phaseOverhead)
 		rec, _ := phaseTable.in(f.then.published).get(p.Id, f.then.at)
 		for _, was := range rec.past.versions {
 			if was.States < p.States {

@@ -145,12 +145,13 @@ func MessageBytes(p *boardpb.Posted) uint64 {
 
 func (x *Txn) commitMessages(at uint64) {
 	x.withdrawArchived()
+	last := x.b.lastMessage()
 	commitPlain(x, at, messageTable, (*encoder).posted)
 	for _, ch := range messageTable.staged(x).list {
 		switch {
 		case ch.drop:
 			x.b.unindexMessage(ch.v.Message)
-		case ch.v.Archived != nil: // a stub keeps its places
+		case ch.v.Message.Sequence <= last: // a message that has lost its text keeps its places
 			x.b.indexStep(ch.v)
 		default:
 			x.b.followMessage(ch.v)
@@ -430,6 +431,9 @@ func (e *encoder) posted(board string, v *boardpb.Posted) Sum {
 	}
 	if m.GetToAll() {
 		e.added(18, 1)
+	}
+	if v.Erased {
+		e.added(19, 1)
 	}
 	return e.sum()
 }

@@ -68,7 +68,7 @@ func (x *Txn) ArchiveMessages(digest *boardpb.Posted, messages []*boardpb.Posted
 // withoutText makes a stub of a message. It drops the text, and keeps what is needed to show threads, to follow invalidations and
 // to tell whether a message still stands.
 func withoutText(p *boardpb.Posted) *boardpb.Posted {
-	stub := proto.CloneOf(&boardpb.Posted{Message: p.Message, Sidecar: &boardpb.Sidecar{Traces: p.Sidecar.GetTraces()}})
+	stub := proto.CloneOf(&boardpb.Posted{Message: p.Message, Sidecar: &boardpb.Sidecar{Traces: p.Sidecar.GetTraces()}, Erased: p.Erased})
 	stub.Message.Content, stub.Message.ToItems = "", nil
 	for _, t := range stub.Sidecar.Traces {
 		t.Topic, t.Text = strings.Clone(t.Topic), "" // the topic shares its memory with the content

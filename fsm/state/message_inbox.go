@@ -62,10 +62,10 @@ func Reaches(reply, parent *boardpb.Message) bool {
 	return isFromOutsideJob && !isFromJobsSession
 }
 
-// inboxPlaces lists the index keys of a message in inboxes and among the open questions. An archived one has none.
+// inboxPlaces lists the index keys of a message in inboxes and among the open questions. An archived or erased one has none.
 func (b *board) inboxPlaces(p *boardpb.Posted) (places []string) {
 	m := p.Message
-	if p.Archived != nil {
+	if p.Archived != nil || p.Erased {
 		return nil
 	}
 	for _, mention := range p.Sidecar.GetMentions() {
@@ -131,7 +131,7 @@ func (b *board) deliver(p *boardpb.Posted) {
 	}
 }
 
-// withdrawArchived takes the messages that this Txn archives out of the inboxes. It must run before their parents are removed.
+// withdrawArchived takes the messages that this Txn archives or erases out of the inboxes. It must run before their parents are removed.
 func (x *Txn) withdrawArchived() {
 	for _, ch := range messageTable.staged(x).list {
 		if old, known := messageTable.on(x.b).get(ch.key); known {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -148,6 +149,9 @@ func (x *Txn) commitPhases(at uint64) {
 			next.past = rec.past
 			succeed(x, stateOf{ofPhase, p.Id}, next, hashedPhase{rec.now.Phase, e.phaseState(b.name, rec.now.sum)}, next.now)
 		}
+		if slices.Contains(x.erasedPhases, p.Id) {
+			next.past = e.erasedStates(b.name, next.past)
+		}
 		phaseTable.on(b).put(at, p.Id, next, Sum{})
 		followStates(b, stateOf{ofPhase, p.Id}, rec, next)
 		x.account(rec.sum(), next.sum())
@@ -273,5 +277,8 @@ func (e *encoder) phaseData(board string, v *boardpb.PhaseData) Sum {
 	e.i64(v.WallMs)
 	e.u64(v.Rev)
 	e.str(v.Execution)
+	if v.Erased {
+		e.added(11, 1)
+	}
 	return e.sum()
 }

@@ -185,6 +185,7 @@ func (s *soundness) messages() {
 		parent := s.b.message(m.Parent).GetMessage()
 		s.must(m.Sequence > last && m.Sequence < most && m.Rev > 0 && m.Rev <= s.b.head.rev && m.Author != nil && m.Kind > 0, "message %d is incomplete", m.Sequence)
 		s.must(p.Archived == nil || s.b.isSoundStub(p), "archived message %d does not match its digest", m.Sequence)
+		s.must(!p.Erased || m.Content == "", "erased message %d has a text", m.Sequence)
 		s.must(!slices.ContainsFunc(m.ToItems, func(to *boardpb.ItemRef) bool { return CheckKey(to.Key) != "" }) &&
 			(m.FromItem == nil || CheckKey(m.FromItem.Key) == ""), "message %d names an item that has no key", m.Sequence)
 		last = m.Sequence

@@ -58,6 +58,7 @@ type Txn struct {
 	cited         []string                // refs that this Txn cites
 	newPairs      int                     // of those staged
 	modified      map[string][]string     // what new versions changed, by phase
+	erasedPhases  []string                // whose earlier states lose their texts at Commit
 	served        []Served                // told at Commit
 	compactEvents uint64                  // events before this rev go at Commit
 	lostStates    map[stateOf]int         // earlier states that go at Commit
@@ -101,7 +102,7 @@ func (x *Txn) Discard() {
 	x.newLinks.reset()
 	clear(x.answers)
 	x.answers = x.answers[:0]
-	x.served, x.trimmedOnly = nil, nil
+	x.served, x.trimmedOnly, x.erasedPhases = nil, nil, nil
 	x.modified, x.cited, x.oldFrom, x.paths = nil, nil, replaced{}, nil
 	clear(x.events)
 	x.events = x.events[:0]

@@ -71,6 +71,12 @@ func (w Watched) Match(ev *boardpb.Event) string {
 		ref = Ref{RefPhase, name, ev.Version}
 	case boardpb.Kind_KIND_PERSISTENT_CONFLICT:
 		return ""
+	case boardpb.Kind_KIND_ERASE:
+		if id, isPhase := PhaseOf(ev.Key); isPhase {
+			name, ref = id, Ref{RefPhase, id, ev.Version}
+		} else if !w.ofKeys() {
+			return ""
+		}
 	default:
 		if !w.ofKeys() {
 			return ""

@@ -129,8 +129,13 @@ func archiveMessages(x *state.Txn, o *boardpb.ArchiveMessages) *boardpb.Result {
 		Tally: &boardpb.Tally{Purged: uint64(len(messages)), PurgedBytes: before - x.LiveBytes()}}
 }
 
-// readable puts a pointer to the digest in the place of an archived message's text.
+// readable puts a pointer to the digest in the place of an archived message's text, and a note in that of an erased one.
 func readable(b *state.Board, p *boardpb.Posted) *boardpb.Posted {
+	if p.Erased {
+		p = proto.CloneOf(p)
+		p.Message.Content, p.Sidecar = state.ErasedText, nil
+		return p
+	}
 	if p.Archived == nil {
 		return p
 	}

@@ -57,7 +57,7 @@ func ResolveCitation(b *state.Board, q Query, sequence uint64) (Citation, *board
 		c.Meaning, c.By = Superseded, row.SupersededBy
 	case slices.ContainsFunc(page.Rows, func(r Row) bool { return r.Posted.Message.Sequence == sequence }):
 		c.Meaning = Shown
-	case digest != nil:
+	case digest != nil && !digest.Erased:
 		c.Meaning, c.By = Digested, digest.Message.Sequence
 	default:
 		c.Meaning = OutsideWindow

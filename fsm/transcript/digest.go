@@ -181,7 +181,8 @@ func PlanDigest(b *state.Board, desk string, thread uint64, after, chars *uint64
 	return plan, nil
 }
 
-// digested puts the widest digest in the place of the rows that it stands for (SPEC TR-33).
+// digested puts the widest digest in the place of the rows that it stands for (SPEC TR-33). An erased digest says
+// nothing of them, so they show again.
 func digested(b *state.Board, desk string, thread uint64, rows []Row) (out []Row) {
 	through := uint64(0)
 	for _, row := range rows {
@@ -189,7 +190,7 @@ func digested(b *state.Board, desk string, thread uint64, rows []Row) (out []Row
 		if n <= through {
 			continue
 		}
-		if p := b.SummaryOf(desk, thread, n); p != nil {
+		if p := b.SummaryOf(desk, thread, n); p != nil && !p.Erased {
 			row, through = rowOf(b, p), p.Digest.Through
 		}
 		out = append(out, row)

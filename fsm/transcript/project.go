@@ -115,6 +115,9 @@ func (page *Page) addDigests(b *state.Board, q Query) {
 		return w.last
 	}
 	b.SummariesBefore(state.DeskOf(q.Desk), q.Thread, page.Oldest, func(p *boardpb.Posted) bool {
+		if p.Erased {
+			return acrossGap
+		}
 		adjoins := previous() <= p.Digest.Through
 		if !b.Shows(p) || !adjoins && !acrossGap {
 			return false

@@ -42,6 +42,8 @@ func fileAnswer(board string, r *boardpb.Result) string {
 		return notice(f.Rows, r.Got)
 	case r.ValueGone:
 		return "it was shown, and has changed since: view it again"
+	case one && f.GetErased():
+		return fmt.Sprintf("%s was erased, with all its versions", id)
 	case one && f.GetDeleted() && r.Author == "": // by this command
 		return fmt.Sprintf("%s was deleted; its last version was %d", id, r.Version)
 	case one && f.GetDeleted():

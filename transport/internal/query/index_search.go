@@ -22,6 +22,9 @@ func (x *index) record(all *records, d document) (r record, searched bool) {
 	name := x.names.At(d.source)
 	if id, is := strings.CutPrefix(name, messageNames); is {
 		p := all.b.Message(binary.BigEndian.Uint64([]byte(id)))
+		if p.GetErased() {
+			return r, false
+		}
 		return record{message: p.GetMessage()}, p.GetArchived() == nil
 	}
 	if id, is := strings.CutPrefix(name, fileNames); is {

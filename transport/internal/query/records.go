@@ -76,9 +76,11 @@ func (s *records) walk(from string, each func(record) bool) {
 	s.archived = 0
 	if more && s.has(boardpb.Surface_SURFACE_TRANSCRIPT) {
 		s.b.Messages(func(p *boardpb.Posted) bool {
-			if p.Archived != nil {
+			switch {
+			case p.Erased:
+			case p.Archived != nil:
 				s.archived++
-			} else {
+			default:
 				more = each(record{message: p.Message})
 			}
 			return more
