@@ -137,14 +137,6 @@ func again(x *state.Txn, k *boardpb.Kept, hash [16]byte) *boardpb.Result {
 	return recall(x, k)
 }
 
-// hasSameBody also tries the SHA-256 of a long body, which an answer that was kept before a rise of the level may have.
-func hasSameBody(x *state.Txn, k *boardpb.Kept, hash [16]byte) bool {
-	if string(k.BodyHash) != string(hash[:]) && !hashesAllBodiesAlike(x) {
-		hash = x.HashOf(x.Command())
-	}
-	return string(k.BodyHash) == string(hash[:])
-}
-
 const (
 	keptRenewed = 1 << iota
 	keptLate
@@ -190,7 +182,7 @@ func remember(x *state.Txn, r *boardpb.Result, hash [16]byte, steps []byte) {
 	} else {
 		k = &boardpb.Kept{Id: identityOf(c)}
 	}
-	k.BodyHash, k.KeptTMs, k.Steps = append(k.BodyHash, hash[:]...), x.T(), steps
+	k.BodyHash, k.KeptTMs, k.Steps = appendHash(k.BodyHash, x, hash), x.T(), steps
 	summarize(x, r, k)
 	planted.Point("dedupe-insert")
 	if c.Seq > 0 {

@@ -17,6 +17,9 @@ type leveled interface{ AtLevel(level uint32) bool }
 
 // Rules that ended with level 7.
 
+// hashesLackSubject tells whether a remembered result has only a hash of its command's body, which is never cleared.
+func hashesLackSubject(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
+
 // LoopsShareNews tells whether a loop has no read position in the news, so that only one loop of a name hears each piece.
 func LoopsShareNews(in leveled) bool { return !in.AtLevel(state.Level7) }
 

@@ -32,8 +32,9 @@ type board struct {
 	wanted  waitOrder
 	changes eventLog
 	notes   eventLog
-	sum     Sum // of all of these
-	counted Sum // of the head, as it is in the state's sum
+	traces  *traceIndex // nil unless something was erased lately
+	sum     Sum         // of all of these
+	counted Sum         // of the head, as it is in the state's sum
 	isStale bool
 	surplus int // the sum of surplusOfLease
 	share       // as it is in the state's total

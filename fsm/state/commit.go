@@ -32,6 +32,7 @@ func (x *Txn) Commit() (rev uint64) {
 		x.commitStall(at, w)
 	}
 	x.leaveAncestry(at, dropped)
+	x.commitTraces(at)
 	if x.compactEvents > 0 {
 		x.trimEvents(&b.changes, &x.head.trimmedChange)
 		x.trimEvents(&b.notes, &x.head.trimmedNote)
@@ -48,7 +49,8 @@ func (x *Txn) Commit() (rev uint64) {
 }
 
 func (x *Txn) empty() bool {
-	return x.changed == 0 && len(x.events) == 0 && x.compactEvents == 0 && x.head == x.b.head
+	keepsEvents := len(x.events) == 0 && x.compactEvents == 0 && x.erased == nil
+	return x.changed == 0 && keepsEvents && x.head == x.b.head
 }
 
 // PendingRev is the rev an answer names: the commit's, or the board's when it takes none.

@@ -24,6 +24,7 @@ type Txn struct {
 	events  []*boardpb.Event
 	matched int // so many of them have been compared with the triggers
 	earlier earlierSteps
+	erased  *erasedTraces // nil unless it erases
 
 	unpacked   unpackedLeases
 	source     leasePeek       // see itemOf
@@ -103,6 +104,7 @@ func (x *Txn) Discard() {
 	clear(x.answers)
 	x.answers = x.answers[:0]
 	x.served, x.trimmedOnly, x.erasedPhases = nil, nil, nil
+	x.erased = nil
 	x.modified, x.cited, x.oldFrom, x.paths = nil, nil, replaced{}, nil
 	clear(x.events)
 	x.events = x.events[:0]

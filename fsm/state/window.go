@@ -139,7 +139,13 @@ func (x *Txn) Answer(loop string, seq uint64) *boardpb.Kept {
 			return ch.kept
 		}
 	}
-	if w, _ := windowTable.on(x.b).get(loop); w != nil {
+	w, _ := windowTable.on(x.b).get(loop)
+	return w.kept(seq)
+}
+
+// kept returns the answer to a seq, or nil. It takes a nil window.
+func (w *window) kept(seq uint64) *boardpb.Kept {
+	if w != nil {
 		if i, found := w.find(seq); found {
 			return readKept(w.textOf(w.answers[i]))
 		}
