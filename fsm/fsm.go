@@ -79,6 +79,7 @@ type FSM struct {
 	changed atomic.Pointer[chan struct{}]
 	pins    *pins // apart, and without a way to a View: the cleanup of each View holds them
 	broken  atomic.Bool
+	loading atomic.Int32 // the calls of Restore that run
 
 	applying sync.Mutex // keeps ForgetReplaced away from Raft's calls
 }
@@ -297,6 +298,8 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 // Restore replaces the whole state. On an error the old state stays.
 func (f *FSM) Restore(rc io.ReadCloser) error {
 	defer rc.Close()
+	f.loading.Add(1)
+	defer f.loading.Add(-1)
 	s, err := loadState(rc, f.opts.Values)
 	if err != nil {
 		return err

@@ -1,6 +1,10 @@
 package fsm
 
-import "fmt"
+import (
+	"fmt"
+
+	"raftboard/fsm/state"
+)
 
 // valuesErr is the failure of the store of large values, or nil.
 func (f *FSM) valuesErr() error {
@@ -25,4 +29,15 @@ func (f *FSM) ForgetReplaced() {
 		more = !f.broken.Load() && machineOf(f).state.ForgetReplaced(f.pins.lowest())
 		f.applying.Unlock()
 	}
+}
+
+// WholeView returns a View that shows every value which was put into the store before the call, and which the state still has.
+// It returns nil while a snapshot is loaded or a long operation runs, because those have values that no View shows yet.
+func (f *FSM) WholeView() *state.View {
+	f.applying.Lock()
+	defer f.applying.Unlock()
+	if f.loading.Load() > 0 || f.broken.Load() || machineOf(f).state.HasJob() {
+		return nil
+	}
+	return f.View()
 }

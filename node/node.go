@@ -180,6 +180,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n := &Node{cfg: cfg, given: given, log: cfg.Logger, clock: newBoardClock(cfg.Clock), queue: newQueue(),
 		suspects: make(chan uint64, 1), lost: make(chan string, 1), levelLock: make(chan struct{}, 1), levelRose: make(chan struct{}, 1)}
 	n.began = n.clock.source.Mono()
+	n.cfg.ScrubSteps = append([]ScrubStep{n.scrubValues}, cfg.ScrubSteps...)
 	n.ctx, n.end = context.WithCancel(context.Background())
 	n.stop = n.ctx.Done()
 	n.seen.changed = make(chan struct{})

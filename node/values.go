@@ -1,6 +1,7 @@
 package node
 
 import (
+	"os"
 	"path/filepath"
 	"runtime"
 	"time"
@@ -33,6 +34,7 @@ const (
 // openValues opens the file of large values. It returns nil for a directory in memory, where a file would save nothing.
 func openValues(dir string) (*valuefile.Store, error) {
 	if platform.IsInMemory(dir) && !planted.On {
+		_ = os.Remove(filepath.Join(dir, valuesFileName)) // a directory that was copied from a disk has one, which no scrub would reach
 		return nil, nil
 	}
 	store, err := valuefile.Open(filepath.Join(dir, valuesFileName))

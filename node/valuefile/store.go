@@ -39,12 +39,17 @@ type Store struct {
 	release func(extent) // free, bound once, because each value holds it
 	failure atomic.Pointer[values.Failure]
 
+	hasEncrypted atomic.Bool // encrypted is not empty
+	overwriting  sync.Mutex  // held while a scrub overwrites a range; taken only with mu
+
 	mu        sync.Mutex
 	space     space
 	used      int64
 	size      int64  // of the file
 	pending   []byte // not written yet
 	pendingAt int64
+	scrub     *Scrub // the one that runs, or nil
+	encrypted pieces // the removed values that a scrub has met before they were freed
 }
 
 // New returns an empty Store in an empty file.
@@ -127,6 +132,9 @@ func (s *Store) write(value []byte) (place extent, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	place = s.space.allocate(int64(len(value)))
+	if s.scrub != nil {
+		s.scrub.spare(place)
+	}
 	// Values that follow each other in the file are collected in s.pending, and written together.
 	follows := place.offset == s.pendingEnd()
 	if !follows || len(s.pending) >= bufferBytes {
@@ -143,6 +151,9 @@ func (s *Store) write(value []byte) (place extent, err error) {
 	}
 	if err != nil {
 		s.space.free(gap{extent: place})
+		if s.scrub != nil { // the old bytes may still be there
+			s.scrub.left.add(piece{extent: place})
+		}
 		return extent{}, err
 	}
 	s.used += place.length
@@ -180,7 +191,7 @@ func (s *Store) Read(ref *values.Ref, buffer []byte) []byte {
 	buffer = slices.Grow(buffer, ref.Len())[:from+ref.Len()]
 	value := buffer[from:]
 	if !s.readPending(value, ref.Offset) {
-		if _, err := s.file.ReadAt(value, ref.Offset); err != nil {
+		if err := s.readStored(value, ref.Offset); err != nil {
 			panic(s.fail(fmt.Errorf("the value at byte %d cannot be read: %w", ref.Offset, err)))
 		}
 	}
@@ -205,7 +216,7 @@ func (s *Store) free(place extent) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.used -= place.length
-	s.space.free(gap{extent: place})
+	s.giveBack(gap{extent: place})
 }
 
 // Used is the length of all values whose space has not been freed.

@@ -67,7 +67,7 @@ func (s *Store) punchGaps(leastLength int64) (err error) {
 			at = next
 		}
 		s.mu.Lock()
-		s.space.free(gap{extent: g.extent, returned: true})
+		s.giveBack(gap{extent: g.extent, returned: true})
 		s.mu.Unlock()
 	}
 	if errors.Is(err, errors.ErrUnsupported) {

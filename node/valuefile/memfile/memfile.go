@@ -57,6 +57,13 @@ func (f *File) Truncate(size int64) error {
 // Close does nothing.
 func (f *File) Close() error { return nil }
 
+// Bytes is a copy of the file.
+func (f *File) Bytes() []byte {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return bytes.Clone(f.data)
+}
+
 // Reads is how often ReadAt was called.
 func (f *File) Reads() int {
 	f.mu.Lock()
