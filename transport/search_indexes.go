@@ -1,9 +1,11 @@
 package transport
 
 import (
+	"context"
 	"math"
 	"path/filepath"
 
+	"raftboard/fsm/state"
 	"raftboard/internal/platform"
 	"raftboard/transport/internal/query"
 )
@@ -31,4 +33,9 @@ func (s *Server) newIndexes() *query.Indexes {
 		host.Create = query.IndexFilesIn(filepath.Join(s.cfg.DataDir, "raft"))
 	}
 	return query.NewIndexes(host)
+}
+
+// scrubIndexes is a node.ScrubStep. If it runs before the node is open, there is no index yet.
+func (s *Server) scrubIndexes(ctx context.Context, _ uint64) error {
+	return s.service.Indexes.Scrub(ctx, func() *state.View { return s.member.Node.Load().View() })
 }

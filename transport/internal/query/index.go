@@ -28,6 +28,8 @@ type index struct {
 	walking bool             // the index has yet to be compared with the board's keys from nextKey on
 	nextKey string
 
+	scrubbing bool // the walk ends with a compaction, however little has been removed
+
 	words      rank.Index
 	documents  []document // by the ids that words gives them
 	names      *rank.Names

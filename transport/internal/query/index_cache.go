@@ -60,6 +60,7 @@ type Indexes struct {
 
 	mu       sync.Mutex
 	slots    map[slotName]*indexSlot
+	emptying map[*indexSlot]struct{} // those whose files will be closed when their last search has ended
 	bytes    int
 	searches map[string]uint64
 	closed   bool
@@ -116,7 +117,7 @@ func (b *Build) Unfinished() *boardpb.Result {
 
 // NewIndexes returns a node's indexes, of which there are none until the first search.
 func NewIndexes(host Host) *Indexes {
-	return &Indexes{host: host, building: make(chan struct{}, 1), slots: map[slotName]*indexSlot{},
+	return &Indexes{host: host, building: make(chan struct{}, 1), slots: map[slotName]*indexSlot{}, emptying: map[*indexSlot]struct{}{},
 		sizes:    indexSizes{largeBoard: 64 << 20, scannedBoard: 1 << 30, shortUpdate: 1 << 20, round: 64 << 20, batch: 16 << 20, smallSegment: 64 << 10},
 		searches: map[string]uint64{byIndex: 0, scanNarrow: 0, scanBuilding: 0, scanMemory: 0, scanDisk: 0, scanFailed: 0, scanUnindexed: 0}}
 }
@@ -263,7 +264,7 @@ func (c *Indexes) update(s *indexSlot, b *state.Board, newest func() *state.View
 	var turn largeTurn
 	defer turn.release()
 	// left is how many more bytes the update may read before it counts as long. A long update takes turns with other long ones.
-	left := min(max(c.sizes.shortUpdate, int(b.Head().LiveBytes/narrowShare)), 4*c.sizes.shortUpdate)
+	left := min(max(c.sizes.shortUpdate, int(s.updating.Load().liveBytes/narrowShare)), 4*c.sizes.shortUpdate)
 	pace := func(spent int) {
 		left -= spent
 		if left < 0 {

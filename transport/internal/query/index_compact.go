@@ -15,6 +15,9 @@ func (w *weight) add(words int) { w.documents, w.words = w.documents+1, w.words+
 // compact frees the memory and the disk space of removed documents, if they are many. It reads no value.
 func (u *update) compact() {
 	isDue := u.removed.documents*removedShare > u.added.documents || u.removed.words*removedShare > u.added.words
+	if u.scrubbing && !u.walking {
+		isDue, u.scrubbing = u.removed.documents > 0, false
+	}
 	if !isDue || u.scan.stopped {
 		return
 	}

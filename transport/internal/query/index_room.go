@@ -219,10 +219,14 @@ func (c *Indexes) resize(s *indexSlot, bytes int) {
 func (c *Indexes) empty(s *indexSlot) {
 	s.cancel()
 	s.disk = 0
+	c.emptying[s] = struct{}{}
 	c.closing.Go(func() {
 		s.held.Lock()
-		defer s.held.Unlock()
 		s.index.clear()
+		s.held.Unlock()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.emptying, s)
 	})
 }
 
