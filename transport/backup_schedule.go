@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -43,17 +44,26 @@ func (b Backups) validate() error {
 	return nil
 }
 
-// prepareBackups creates the backup directory and returns the schedule, or nil if the node takes no backups. The data directory
+// prepareBackups creates the backup directory and returns the schedule, or nil if the node neither takes nor has backups. The data directory
 // must be open. member says that the node already belongs to a cluster; it then starts even if it cannot write backups.
 func (c *Config) prepareBackups(member bool, fingerprint string) (*backups.Schedule, error) {
-	if c.Backups.Every == 0 {
+	usualDir := filepath.Join(c.DataDir, node.BackupsDir)
+	dir, err := filepath.Abs(cmp.Or(c.Backups.Dir, usualDir))
+	formerDir := ""
+	if c.Backups.Dir != "" && backups.HasFiles(usualDir) {
+		formerDir = usualDir
+	}
+	isOn := c.Backups.Every > 0
+	if !isOn && formerDir == "" && !backups.HasFiles(dir) {
 		return nil, nil
 	}
-	dir, err := filepath.Abs(cmp.Or(c.Backups.Dir, filepath.Join(c.DataDir, node.BackupsDir)))
-	if err == nil {
+	if err == nil && isOn {
 		err = backups.Prepare(dir)
 	}
-	if err == nil && c.Backups.Dir == "" { // the node's own user must be able to start after root has run it
+	if isSameDirectory(dir, formerDir) {
+		formerDir = ""
+	}
+	if err == nil && isOn && c.Backups.Dir == "" { // the node's own user must be able to start after root has run it
 		err = platform.GiveToDirectoryOwner(c.DataDir, node.BackupsDir)
 	}
 	if err != nil && member { // one lost mount must not keep a whole cluster down
@@ -66,7 +76,13 @@ func (c *Config) prepareBackups(member bool, fingerprint string) (*backups.Sched
 		fingerprint = ""
 	}
 	return &backups.Schedule{Fingerprint: fingerprint, Every: c.Backups.Every, Keep: c.Backups.Keep, Dir: dir, Logger: c.Logger.Named("backups"),
-		Compress: c.Backups.Compress, BesideData: platform.SameVolume(dir, c.DataDir)}, nil
+		Compress: c.Backups.Compress, BesideData: platform.SameVolume(dir, c.DataDir), FormerDir: formerDir}, nil
+}
+
+func isSameDirectory(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
 }
 
 // takeBackups runs the schedule until the server stops.
@@ -107,6 +123,11 @@ func (b backupSource) CatchUp(ctx context.Context) error {
 }
 
 func (b backupSource) StateBytes() uint64 { return b.View().StateBytes() }
+
+func (b backupSource) Applied() uint64 { return b.View().Applied() }
+
+// ReplaceBefore waits for the sweep that ends the grace period of unused attachments. A backup from before that might need them.
+func (b backupSource) ReplaceBefore() uint64 { return b.View().Cluster().SweptIndex }
 
 func (b backupSource) RequiredSpace() uint64 {
 	_, required, _ := b.Space()

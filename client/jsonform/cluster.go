@@ -72,7 +72,7 @@ func Node(n *wirepb.NodeState) Object {
 	o.AddSet("memory_bytes", n.GetMemoryBytes())
 	o.AddSet("volume_bytes", n.GetVolumeBytes())
 	o.AddSet("volume_copies", uint64(n.GetVolumeCopies()))
-	if n.GetBackups() != nil {
+	if n.GetBackups().GetEveryMs() > 0 {
 		o.Add("backups", backups(n))
 	}
 	var trips []Object

@@ -53,7 +53,7 @@ func (w WholeFile) Write() error {
 	if err := w.Publish(temp, w.Path); err != nil {
 		return err
 	}
-	return syncDirIfPossible(dir)
+	return SyncDirIfPossible(dir)
 }
 
 // TempBeside makes up a name in the directory of path.
@@ -106,7 +106,7 @@ func MakeDirs(path string, mode fs.FileMode) error {
 	err := os.MkdirAll(path, mode)
 	for _, parent := range parents {
 		if err == nil {
-			err = syncDirIfPossible(parent)
+			err = SyncDirIfPossible(parent)
 		}
 	}
 	return err
@@ -124,8 +124,8 @@ func SyncDir(path string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// syncDirIfPossible accepts a system that cannot sync directories, and a directory that the user may write but not read.
-func syncDirIfPossible(path string) error {
+// SyncDirIfPossible accepts a system that cannot sync directories, and a directory that the user may write but not read.
+func SyncDirIfPossible(path string) error {
 	err := SyncDir(path)
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrPermission) {
 		return nil

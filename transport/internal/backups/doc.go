@@ -4,6 +4,8 @@
 // schedule survives a restart and nodes can share a directory. The Raft index in a file's header says which file is
 // the newest, because a clock can be wrong.
 //
+// After an erasure the node may have to replace all its backups (replace.go).
+//
 // The backups share one copy of each attached file of the node's own store:
 //
 //	files/OWNER/SHA256       the content of a file

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,12 +45,15 @@ type Source interface {
 	// HasOwnFiles tells whether a backup must hold attached files, which FilesForBackup then gives.
 	HasOwnFiles() bool
 	FilesForBackup(context.Context) filearchive.Source
+	Applied() uint64
+	// ReplaceBefore is the log entry before which backups are to be replaced, or 0.
+	ReplaceBefore() uint64
 }
 
 // Schedule takes the backups of one node. Set the exported fields before the first call.
 type Schedule struct {
-	Every    time.Duration
-	Keep     int // at least 1
+	Every    time.Duration // 0: the node only replaces the backups that it took earlier
+	Keep     int           // at least 1, if there is a schedule
 	Dir      string
 	Compress bool // compress new files; only then do compressed files count towards Keep
 	Logger   hclog.Logger
@@ -57,18 +61,25 @@ type Schedule struct {
 	BesideData bool // Dir is on the volume of the node's data
 	// Fingerprint is that of the data directory. It is "" if Dir lies inside that directory, and so is copied with it.
 	Fingerprint string
+	// FormerDir is the default folder in the data directory, if Dir is another one and that folder still has backups.
+	FormerDir string
 
 	node, clusterID string
 	lacksFiles      error   // why the newest backup lacks attached files that the store has, or nil
 	owner           string  // stands for this node and its cluster
 	saved           *uint64 // the size of the state at the last backup that this process took
 	failures        atomic.Uint64
+	held            holding   // as of the last survey
+	former          *Schedule // stands for FormerDir
+	ordered         uint64    // the last answer of Source.ReplaceBefore
 
 	mu        sync.Mutex // only Run changes the fields below, and it never holds the lock while it uses the disk
 	newest    file       // verified; without a name if there is none
 	oldest    file
 	files     int
 	failure   string
+	indexes   []uint64      // see BackupState
+	surveyed  bool          // indexes is known
 	busySince time.Time     // when the schedule began to use the disk; zero while it waits
 	patience  time.Duration // how long after busySince the work counts as overdue
 }
@@ -81,6 +92,10 @@ func (s *Schedule) State() *wirepb.BackupState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state := &wirepb.BackupState{EveryMs: s.Every.Milliseconds(), Keep: uint32(s.Keep), Directory: s.Dir, Files: uint32(s.files), Failure: s.failure}
+	state.Indexes = slices.Clone(s.indexes)
+	if !s.surveyed {
+		state.Indexes = []uint64{0}
+	}
 	if s.newest.name != "" {
 		state.NewestFile, state.NewestWallMs, state.NewestBytes = s.newest.name, s.newest.taken.UnixMilli(), s.newest.bytes
 		state.OldestFile, state.OldestWallMs = s.oldest.name, s.oldest.taken.UnixMilli()
@@ -110,15 +125,23 @@ func (s *Schedule) update(change func()) {
 func (s *Schedule) Run(ctx context.Context, src Source, nodeName, clusterID string) {
 	s.node, s.clusterID = nodeName, clusterID
 	started := time.Now()
-	s.findNewest(ctx, src)
-	for s.awaitDue(ctx, src) {
+	await := s.awaitDue
+	if s.Every > 0 {
+		s.findNewest(ctx, src)
+	} else {
+		s.owner, _, _ = s.findOwner(nodeName, clusterID) // without one, the survey reports an unknown backup
+		await = s.awaitReplacement
+	}
+	s.survey(ctx, src)
+	for await(ctx, src) {
 		for pause := firstRetry; s.awaitMajority(ctx, src, started); pause = min(2*pause, longestRetry) {
 			err := s.take(ctx, src)
+			s.finishReplacing(ctx, src)
 			if err == nil || ctx.Err() != nil {
 				break
 			}
 			s.failed(s.withAdvice(err))
-			_ = concurrent.Sleep(ctx, min(pause, s.Every))
+			_ = concurrent.Sleep(ctx, min(pause, cmp.Or(s.Every, pause)))
 		}
 	}
 }
@@ -177,7 +200,7 @@ func (s *Schedule) awaitDue(ctx context.Context, src Source) bool {
 	for s.newest.name != "" {
 		age := src.Wall().Sub(s.newest.taken)
 		left := min(s.Every-age, time.Until(monotonicDue))
-		if age < 0 || left <= 0 || concurrent.Sleep(ctx, min(left, lookEvery)) != nil {
+		if age < 0 || left <= 0 || !s.rest(ctx, src, min(left, lookEvery)) {
 			break
 		}
 		// Somebody may have deleted the newest file meanwhile.
@@ -189,7 +212,8 @@ func (s *Schedule) awaitDue(ctx context.Context, src Source) bool {
 		} else if s.lacksFiles != nil {
 			s.completeNewest(ctx, src)
 		}
-		if s.outgrown(src) {
+		s.finishReplacing(ctx, src)
+		if s.outgrown(src) || s.needsReplacement(src) {
 			break
 		}
 	}
@@ -216,7 +240,7 @@ func (s *Schedule) awaitMajority(ctx context.Context, src Source, started time.T
 		} else if ctx.Err() == nil && time.Since(started) > startGrace {
 			s.failed(fmt.Errorf("%w; the node keeps trying, so bring a majority of the nodes back, or let it catch up if they are running", err))
 		}
-		_ = concurrent.Sleep(ctx, min(firstRetry, s.Every))
+		_ = concurrent.Sleep(ctx, min(firstRetry, cmp.Or(s.Every, firstRetry)))
 	}
 	return false
 }
@@ -224,12 +248,20 @@ func (s *Schedule) awaitMajority(ctx context.Context, src Source, started time.T
 func (s *Schedule) take(ctx context.Context, src Source) error {
 	defer s.busy(src.StateBytes())()
 	began, size := time.Now(), src.StateBytes()
+	// The new file counts before it is complete, since it may hold what is erased meanwhile.
+	applied := src.Applied()
+	s.update(func() { s.indexes = append(s.indexes, applied) })
 	made, err := s.write(ctx, src, src.Wall().Truncate(time.Second))
 	if err != nil {
 		return err
 	}
 	s.saved = &size
 	s.Logger.Info("took a backup", "file", s.path(made.name), "bytes", made.bytes, "index", made.index, "took", time.Since(began).Round(time.Millisecond).String())
+	delete(s.held.indexes, made.name) // it may have taken the place of an older file
+	if s.Every == 0 {
+		s.update(func() { s.newest, s.failure = made, "" })
+		return nil
+	}
 	files, err := s.list(ctx)
 	if err != nil {
 		return err

@@ -41,13 +41,16 @@ type machine struct {
 	keep          int
 	compress      bool
 	fingerprint   string
+	isOff         bool
+	formerDir     string
 	schedule      *Schedule
 	stop          func()
 
-	skew       atomic.Int64 // of the wall clock
-	required   atomic.Uint64
-	stateBytes atomic.Uint64
-	disk       atomic.Pointer[func(io.Writer) io.Writer] // stands between the snapshot and its file
+	skew          atomic.Int64 // of the wall clock
+	required      atomic.Uint64
+	stateBytes    atomic.Uint64
+	replaceBefore atomic.Uint64
+	disk          atomic.Pointer[func(io.Writer) io.Writer] // stands between the snapshot and its file
 }
 
 func newMachine(t *testing.T) *machine {
@@ -63,6 +66,9 @@ func (m *machine) restart() {
 	ctx, cancel := context.WithCancel(m.t.Context())
 	var running sync.WaitGroup
 	m.schedule = &Schedule{Every: every, Keep: m.keep, Compress: m.compress, Fingerprint: m.fingerprint, Dir: m.dir, Logger: hclog.NewNullLogger()}
+	if m.schedule.FormerDir = m.formerDir; m.isOff {
+		m.schedule.Every, m.schedule.Keep = 0, 0
+	}
 	running.Go(func() { m.schedule.Run(ctx, m, m.name, m.cluster) })
 	m.stop = func() { cancel(); running.Wait() }
 	m.t.Cleanup(m.stop)
@@ -94,6 +100,8 @@ func (m *machine) WriteSnapshot(w io.Writer) error {
 
 func (m *machine) StateBytes() uint64    { return m.stateBytes.Load() }
 func (m *machine) RequiredSpace() uint64 { return m.required.Load() }
+func (m *machine) Applied() uint64       { return m.fsm.Applied() }
+func (m *machine) ReplaceBefore() uint64 { return m.replaceBefore.Load() }
 func (m *machine) Wall() time.Time       { return time.Now().Add(time.Duration(m.skew.Load())) }
 
 // The tests of package attachments have backups with files.

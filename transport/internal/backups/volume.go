@@ -14,7 +14,7 @@ const workingCopies = 2
 // all boards, and so that of one backup. The backups can grow to at most copies times that budget.
 // Both results are 0 if the backups lie elsewhere, or if there is no schedule.
 func (s *Schedule) OnDataVolume(nodeName, clusterID string) (bytes uint64, copies uint32) {
-	if s == nil || !s.BesideData {
+	if s == nil || s.Every == 0 || !s.BesideData {
 		return 0, 0
 	}
 	self, _, _ := s.findOwner(nodeName, clusterID) // not s.owner, which belongs to Run

@@ -61,7 +61,7 @@ func smallestVolume(d *wirepb.DiskBudget) string {
 
 func largerVolumeAdvice(name string, nodes []*wirepb.NodeState) string {
 	advice := "give node " + name + " a larger volume"
-	if slices.ContainsFunc(nodes, func(n *wirepb.NodeState) bool { return n.Name == name && n.Backups != nil }) {
+	if slices.ContainsFunc(nodes, func(n *wirepb.NodeState) bool { return n.Name == name && n.Backups.GetEveryMs() > 0 }) {
 		advice += "; if its backups lie there, a lower --backup-keep or a --backup-dir on another volume helps too"
 	}
 	return advice

@@ -12,7 +12,7 @@ import (
 
 // backupsLine is the line of status that shows the age of each node's newest backup, or "" if no node has a schedule.
 func backupsLine(s *wirepb.StatusResponse) string {
-	if !slices.ContainsFunc(s.GetNodes(), func(n *wirepb.NodeState) bool { return n.GetBackups() != nil }) {
+	if !slices.ContainsFunc(s.GetNodes(), func(n *wirepb.NodeState) bool { return n.GetBackups().GetEveryMs() > 0 }) {
 		return ""
 	}
 	line := "NEWEST BACKUP"
@@ -33,7 +33,7 @@ func backupAge(n *wirepb.NodeState) string {
 	switch {
 	case n.GetRole() == "unreachable":
 		return "unknown"
-	case n.GetBackups() == nil:
+	case n.GetBackups().GetEveryMs() == 0:
 		return "off"
 	case n.GetBackups().GetNewestFile() == "":
 		return "none yet"
