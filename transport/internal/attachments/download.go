@@ -85,7 +85,7 @@ func (s *Service) noteLost(boardName, ref string, file *boardpb.Attachment, err 
 	}
 	s.lost.Add(1)
 	s.losses.add(file, err)
-	s.Logger.Error("a file is "+problem, "board", boardName, "ref", ref, "name", file.Name, "sha256", file.Sha256)
+	s.Logger.Error("a file is "+problem, "board", boardName, "ref", ref, "sha256", file.Sha256) // not its name, which no erasure could take out of the log
 	return problem
 }
 
