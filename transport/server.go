@@ -204,6 +204,7 @@ func (s *Server) belong() error {
 	s.running.Go(func() { s.service.RunReceipts(s.ctx) })
 	s.running.Go(func() { s.service.Indexes.Run(s.ctx, n.View) })
 	s.running.Go(func() { s.takeBackups(n) })
+	s.running.Go(func() { s.monitor.WatchScrubs(s.ctx, n) })
 	s.running.Go(func() { s.monitor.Attachments.Run(s.ctx) })
 	if planted.Bug("M21") { // the bug: a leader's own timer, of which the log knows nothing
 		s.running.Go(func() { s.timeLeases(n) })
@@ -263,6 +264,7 @@ func (s *Server) openNode() error {
 		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree, MaxLevel: self.MaxLevel, PeerLevel: s.enlist.PeerLevel, PeerReady: s.enlist.Links.Ready,
 		Peers: s.enlist.Peers(), Clock: s.cfg.Clock, Trace: s.cfg.Trace, Served: s.service.Served, Roles: s.cfg.Roles, Die: s.fail,
 		Applied: s.metrics.Applied, Stored: s.metrics.Stored, Progress: s.member.Reading, CapacityOf: s.capacityOf(),
+		ScrubSteps: []node.ScrubStep{s.scrubIndexes},
 	}, tr, stores)
 	if err != nil {
 		return err

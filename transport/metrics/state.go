@@ -27,6 +27,7 @@ type Now struct {
 	CAExpires          time.Time              // of the authority behind the own certificate; zero without TLS
 	Backups            *wirepb.BackupState    // nil without a schedule
 	BackupFailures     uint64
+	Scrub              *wirepb.ScrubState
 
 	Attachments     *wirepb.AttachmentStoreState // nil while nobody uses them
 	AttachmentsLost uint64
@@ -111,6 +112,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	view := now.Node.View()
+	o.scrub(now.Scrub, view.Cluster().ScrubIndex)
 	o.gauge("raftboard_memory_used_bytes", "What all boards count against the memory budget.", float64(view.MemoryUsed()))
 	if view.Cluster().Level >= fsmstate.Level3 {
 		o.gauge("raftboard_memory_budget_bytes", "The memory budget, beyond which new work is refused.",

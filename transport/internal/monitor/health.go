@@ -121,7 +121,7 @@ func (s *Monitor) Now() metrics.Now {
 		LogBytes: platform.DirBytes(filepath.Join(s.DataDir, "raft")), CertExpires: s.Wire.Expires(),
 		Backups: s.Backups.State(), BackupFailures: s.Backups.Failures(),
 		Attachments: s.storeForMetrics(), AttachmentsLost: s.Attachments.Lost(), SearchIndexBytes: indexBytes, Searches: searches,
-		SearchDiskBytes: s.Indexes.DiskBytes(),
+		SearchDiskBytes: s.Indexes.DiskBytes(), Scrub: s.scrubState(),
 		NameOf: func(id string) string {
 			if known := s.Member.NodeByID(id); known != nil {
 				return known.Name

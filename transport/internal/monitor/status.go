@@ -57,6 +57,7 @@ type Monitor struct {
 	CertTTL     time.Duration // 0 unless this node renews its own certificate
 
 	probe          sharedProbe
+	scrubs         scrubWatch
 	toldToStop     atomic.Bool  // see AwaitSpare
 	ExpectedVoters atomic.Int64 // the --bootstrap-expect of a node that joined instead of founding
 }
@@ -129,7 +130,8 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(voters, answer.Nodes), q.warnings(), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
 			unservedWarnings(view.Cluster(), n.Ready() == nil),
 			budgetWarnings(answer.Memory, answer.Boards), diskWarnings(answer.Disk, answer.Boards, answer.Nodes),
-			stopWarnings(answer.Nodes), raftPortWarnings(answer.Leader, answer.Nodes), backupWarnings(answer.Nodes), storeWarnings(answer.Nodes))
+			stopWarnings(answer.Nodes), raftPortWarnings(answer.Leader, answer.Nodes), backupWarnings(answer.Nodes), storeWarnings(answer.Nodes),
+			scrubWarnings(answer.Nodes))
 	}
 	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
 	for _, state := range answer.Nodes {
@@ -235,6 +237,7 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 		DiskFreeBytes:    diskFree(s.DataDir),
 		AdmissionRefused: refused,
 		MemoryBytes:      s.Memory,
+		Scrub:            s.scrubState(), // before the backups, which must be no older than the state that it describes
 		Backups:          s.Backups.State(),
 		Attachments:      s.Attachments.State(),
 	}
