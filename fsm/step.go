@@ -332,7 +332,9 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	}
 	board.Touch(x, r)
 	board.CountLateHolder(x, r)
-	board.LeaveClosedUnchanged(x)
+	if hasErased := c.GetErase() != nil && board.Took(c, r); !hasErased {
+		board.LeaveClosedUnchanged(x)
+	}
 	m.commit(x, m.rest)
 	return r
 }

@@ -258,6 +258,10 @@ func checkPartial(x *state.Txn, ref *boardpb.LeaseRef) *boardpb.Result {
 		return r
 	}
 	l := x.Lease(ref.Key)
+	if isOfRemovedItem(x, ref) {
+		_, r := fence(x, ref.Key, ref.Generation)
+		return r
+	}
 	if l == nil || ref.Generation > l.Generation {
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Key: ref.Key, Field: fieldGeneration,
 			YourGeneration: ref.Generation, Generation: l.GetGeneration()}

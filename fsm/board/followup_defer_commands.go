@@ -17,7 +17,7 @@ func PutOff(x *state.Txn) *boardpb.Result {
 	if (x.Unsettled() || lacksWorkBudget) && ReadsStatuses(x) {
 		return BusyWithItems(x.BoardName())
 	}
-	return nil
+	return putOffErasure(x)
 }
 
 // BusyWithItems is the answer to a command that is put off.
@@ -29,7 +29,7 @@ func BusyWithItems(board string) *boardpb.Result {
 func changesManyItems(c *boardpb.Command) bool {
 	switch o := c.Op.(type) {
 	case *boardpb.Command_CancelItems, *boardpb.Command_RetryItems, *boardpb.Command_EditItems, *boardpb.Command_Purge,
-		*boardpb.Command_Reopen, *boardpb.Command_Unpark, *boardpb.Command_WaitFor, *boardpb.Command_RepeatChildren:
+		*boardpb.Command_Reopen, *boardpb.Command_Unpark, *boardpb.Command_WaitFor, *boardpb.Command_RepeatChildren, *boardpb.Command_Erase:
 		return true
 	case *boardpb.Command_QueueSet:
 		return o.QueueSet != nil && o.QueueSet.Open != nil

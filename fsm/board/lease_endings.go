@@ -116,6 +116,7 @@ func describeLostLease(x *state.Txn, r *boardpb.Result) {
 		return
 	}
 	describeEnding(x.Lease(r.Key), r)
+	describeErasedLease(x, r)
 }
 
 func describeEnding(l *boardpb.Lease, r *boardpb.Result) {

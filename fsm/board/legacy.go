@@ -444,3 +444,6 @@ func (q *queue) pop() (*state.Space, string) {
 	q.pos[first], q.key[first] = q.x.NextQueued(q.spaces[first], q.at)
 	return q.spaces[first], key
 }
+
+// removedItemsTakeLateWork tells whether an attempt at a purged item may store partial work once its key is in use again.
+func removedItemsTakeLateWork(x *state.Txn) bool { return !x.AtLevel(state.Level7) }

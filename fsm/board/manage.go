@@ -256,9 +256,12 @@ func BoardClose(s *state.State, c *boardpb.Command, o *boardpb.BoardClose) *boar
 }
 
 // Open refuses what would change a closed board, or answers nil. A loop may still be
-// closed: whoever worked here puts away what it had. Files may still be viewed.
+// closed: whoever worked here puts away what it had. Files may still be viewed, and records erased.
 func Open(x *state.Txn) *boardpb.Result {
-	if x.ClosedRev() == 0 || closes(x.Command()) || looks(x.Command()) {
+	if x.ClosedRev() == 0 || x.Command().GetErase() != nil {
+		return nil
+	}
+	if closes(x.Command()) || looks(x.Command()) {
 		return nil
 	}
 	return &boardpb.Result{Code: boardpb.Code_CODE_STOPPING, Field: x.BoardName(), Limit: x.ClosedRev()}

@@ -92,7 +92,9 @@ func hasMarkFor(x *state.Txn, parent string, item *boardpb.Item) bool {
 	if mark == nil {
 		return false
 	}
-	if bytes.Equal(mark.InputSum, sumOfChild(item)) {
+	// The mark of an erased child has no checksum. The job's later runs must not bring that child back.
+	wasErased := len(mark.InputSum) == 0 && !itemExists(x, item.Key)
+	if wasErased || bytes.Equal(mark.InputSum, sumOfChild(item)) {
 		return true
 	}
 	// The members of a JSON object may come in another order in each run, which changes the checksum. So also accept a value

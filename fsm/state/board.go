@@ -102,6 +102,7 @@ type board struct {
 	doneFollowers links      // from the entries of after to the done items that have them
 	followers     links
 	locks         links           // on paths: by holder, then loop NUL item NUL key
+	work          links           // see followWork
 	sentBack      links           // by worker, then rev and key
 	expiring      []expiringItems // by namespace
 	retention     Deadline        // when the next of those goes; zero: never

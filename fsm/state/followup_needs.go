@@ -56,6 +56,8 @@ func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 			}
 			if dependent := changed.of(key); IsPrerequisite(need, dependent) {
 				countUnmet(dependent, need)
+			} else if countsErasedNeed(f, dependent) {
+				dependent.Unmet--
 			}
 			return true
 		})
@@ -66,7 +68,7 @@ func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 	if len(edges) == 0 {
 		x.endFollowUp(f)
 	} else if !slices.Equal(edges, f.Edges) {
-		x.putFollowUp(&boardpb.FollowUp{Kind: unmetLeft, Key: f.Key, Edges: edges})
+		x.putFollowUp(&boardpb.FollowUp{Kind: unmetLeft, Key: f.Key, Edges: edges, PostedPos: f.PostedPos, RemovedPos: f.RemovedPos})
 	}
 }
 

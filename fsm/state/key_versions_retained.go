@@ -207,6 +207,14 @@ func (x *Txn) commitSpared(at uint64) {
 			dropped = append(dropped, old.header())
 		}
 	}
+	for _, ch := range list {
+		if old, found := sparedTable.on(x.b).get(ch.key); found {
+			x.b.followWork(old, false)
+		}
+		if !ch.drop {
+			x.b.followWork(ch.v, true)
+		}
+	}
 	referStaged(x, sparedTable, (*packed).attachments)
 	commitPlain(x, at, sparedTable, (*encoder).packedSpared)
 	for _, e := range dropped {

@@ -19,7 +19,7 @@ func (b *board) recount() {
 	b.after = afterIndex{}
 	b.followers, b.doneFollowers = links{}, links{}
 	b.locks = links{}
-	b.sentBack = links{}
+	b.sentBack, b.work = links{}, links{}
 	b.lineage, b.family, b.shownFamily, b.adopted = lineageIndex{}, nil, nil, 0
 	// Methods such as followRuns update an index for a change from an old value to a new one. Here the old value is always nil.
 	runsTable.on(b).scan(func(_ string, r *Record[*boardpb.PatternRuns]) bool { b.followRuns(nil, r.newest()); return true })
@@ -116,6 +116,7 @@ func (b *board) recountCites() {
 	ancestryTable.on(b).scan(func(_ string, r *Record[*boardpb.Ancestry]) bool { b.indexAncestry(r.newest(), +1); return true })
 	entryTable.on(b).scan(func(_ string, r *Record[*Key]) bool { b.followCites(nil, r.newest()); return true })
 	sparedTable.on(b).scan(func(_ string, r *Record[*packed]) bool { b.cite(r.newest().header(), true); return true })
+	sparedTable.on(b).scan(func(_ string, r *Record[*packed]) bool { b.followWork(r.newest(), true); return true })
 	messageTable.on(b).scan(func(_ string, r *Record[*boardpb.Posted]) bool {
 		b.cite(messageEntry(r.newest().Message), true)
 		return true

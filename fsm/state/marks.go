@@ -114,6 +114,7 @@ func (b *board) followCites(old, k *Key) {
 }
 
 func (b *board) citePacked(e *packed, on bool) {
+	b.followWork(e, on)
 	if on {
 		b.refer(e.attachments(), +1)
 	} else {

@@ -172,12 +172,14 @@ func (x *Txn) NextDependent(l *boardpb.Lease, behind string) (key string) {
 func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents uint32)) {
 	unmet, dependents := map[string]uint32{}, map[string]uint32{}
 	b.eachActiveNeed(func(needKey, key string) {
-		if need := b.lease(needKey); IsPrerequisite(need, b.lease(key)) {
+		f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey))
+		if need, dependent := b.lease(needKey), b.lease(key); IsPrerequisite(need, dependent) {
 			dependents[needKey]++
-			f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey))
 			if countsAsUnmet(need, key, f) {
 				unmet[key]++
 			}
+		} else if countsErasedNeed(f, dependent) {
+			unmet[key]++
 		}
 	})
 	// An item that has ended still counts as a dependent until its follow-up has told its prerequisites.

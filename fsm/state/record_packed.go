@@ -30,6 +30,7 @@ const (
 	isApart      // the value is in the store of large values
 	copiedReason // for this bit and the next, see Board.Copied
 	copiedValue
+	isForOtherKey // it has a value, and was written for the item of another key
 )
 
 const packedHeader = unsafe.Sizeof(packed{})
@@ -172,6 +173,9 @@ func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
 	}
 	if len(v.Attachments) > 0 {
 		header.lists |= listsFiles
+	}
+	if v.ForClaim != nil && v.ForClaim.Key != v.Key && !v.Deleted {
+		header.lists |= isForOtherKey
 	}
 	if len(e.written()) > largeEntryBytes {
 		return &(&large{packed: header, entry: copyEntry(new(boardpb.Entry), v)}).packed

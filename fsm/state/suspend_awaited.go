@@ -151,7 +151,8 @@ func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.Jo
 			if parent, name, _ := strings.Cut(strings.TrimPrefix(id, retiredPrefix), "\x00"); found && parent != key {
 				x.s.budget.Spend(2 * limits.ReadWork)
 				w := x.JobWait(parent, name)
-				if heads[i] != key && isOthersChild(w, x.Lease(key)) {
+				// An erased item concerns only the waits that have a record of it, and those are listed under its key.
+				if heads[i] != key && (x.Lease(key) == nil || isOthersChild(w, x.Lease(key))) {
 					w = nil
 				}
 				more = each(pair, w)

@@ -25,6 +25,7 @@ type publishedTrees struct {
 	naming      *stringSet
 	awaited     *stringSet
 	asked       *stringSet
+	work        *stringSet
 	outdated    *stringSet
 	family      publishedFamily
 }

@@ -1,0 +1,192 @@
+package state
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"raftboard/fsm/limits"
+)
+
+// An erasure finds the keys of a pattern in several indexes, because what belongs to a key may outlast its record. This file
+// searches them, and keeps the one that only erasures read.
+
+// A KeyIndex is an index whose entries begin with a key, and are in the order of those keys.
+type KeyIndex int
+
+// The indexes, in the order in which an erasure goes through them. So all items are gone before the first result is.
+const (
+	IndexOfLeases   KeyIndex = iota // the keys with a lease record
+	IndexOfVersions                 // the keys with versions
+	IndexOfWork                     // the items for which a version was written under another key
+	IndexOfWaits                    // the items of which a job has a record
+	KeyIndexes                      // their number
+)
+
+// followWork keeps board.work, which leads from an item to each version with a value that was written for it under another key.
+// The item's own record lists only the newest few, and may be gone before them.
+func (b *board) followWork(p *packed, isKept bool) {
+	if p.lists&isForOtherKey == 0 {
+		return
+	}
+	item, version := p.writtenFor(), sparedKey(p.key(), p.Version)
+	if isKept {
+		b.work.add(item, version)
+	} else {
+		b.work.remove(item, version)
+	}
+}
+
+// Seek takes one step of a walk over the keys of an index that match a pattern. It looks at the first key from a place on, and
+// returns that key if it matches. next is the place to go on from, or "" at the end. What this Txn staged does not show.
+func (x *Txn) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
+	x.s.budget.Spend(limits.ReadWork)
+	x.s.meter.spend(1)
+	from = max(from, p.Prefix())
+	var entry string
+	first := func(text string) bool { entry = text; return false }
+	switch in {
+	case IndexOfLeases:
+		x.LeaseKeys(from, first)
+	case IndexOfVersions:
+		x.EntryKeys(from, first)
+	case IndexOfWork:
+		x.b.work.pairs.Ascend(from, first)
+	default:
+		x.b.suspend.waits.pairs.Ascend(from, first)
+	}
+	return p.step(entry)
+}
+
+// Seek is that of a Txn.
+func (b *Board) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
+	from = max(from, p.Prefix())
+	var entry string
+	first := func(text string) bool { entry = text; return false }
+	switch trees := treesOf(b); {
+	case in == IndexOfLeases:
+		leaseTable.in(b.published).ascend(from, b.at, func(key string, _ storedLease) bool { return first(key) })
+	case in == IndexOfVersions:
+		entryTable.in(b.published).ascend(from, b.at, func(key string, _ *Key) bool { return first(key) })
+	case in == IndexOfWork && trees.work != nil:
+		trees.work.Ascend(from, first)
+	case in == IndexOfWaits && trees.awaited != nil:
+		trees.awaited.Ascend(from, first)
+	}
+	return p.step(entry)
+}
+
+// behindKey follows a key to make a text that sorts behind all entries of that key, and before every other key above it.
+const behindKey = "!"
+
+// step is the result of a Seek that has found an entry, or "" at the end of the index.
+func (p Pattern) step(entry string) (match, next string) {
+	key, _, _ := strings.Cut(entry, "\x00")
+	switch kind, _, isLock := strings.Cut(key, ":"); {
+	case key == "":
+		return "", ""
+	case isLock:
+		return "", kind + ";" // behind all locks of this kind
+	case strings.Contains(key, "*"): // a job waits for this pattern
+		return "", key + behindKey
+	case p.Match(key):
+		return key, key + behindKey
+	}
+	return "", p.skip(key)
+}
+
+// skip returns the least text above a key that a match can begin with, or "" if there is none. The key must not match. With it,
+// a walk for */acme/** takes a few steps for each first segment, however many keys the others have.
+func (p Pattern) skip(key string) string {
+	folder := "" // the segments of the key that match so far, each with its slash
+	for i, glob := range p.segments {
+		segment, _, isDeeper := strings.Cut(key[len(folder):], "/")
+		fixed, _, hasStar := strings.Cut(glob, "*")
+		isLast := i == len(p.segments)-1
+		least := folder + fixed
+		if !hasStar && !isLast {
+			least += "/"
+		}
+		switch {
+		case key < least:
+			return least
+		case !strings.HasPrefix(key, least), !hasStar && isLast:
+			return behindFolder(folder)
+		case !isDeeper:
+			return key + behindKey
+		case isLast, !matchSegment(glob, segment):
+			return behindFolder(folder + segment + "/")
+		}
+		folder += segment + "/"
+	}
+	return key + behindKey
+}
+
+// behindFolder is the least text above all keys in a folder, or "" for the top one.
+func behindFolder(folder string) string {
+	if folder == "" {
+		return ""
+	}
+	return folder[:len(folder)-1] + string('/'+1)
+}
+
+// WorkFor visits the versions with a value that were written for an item under other keys, in the order of those keys, from one
+// key on. What this Txn staged does not show.
+func (x *Txn) WorkFor(item, from string, each func(key string, version uint64) bool) {
+	workIn(&x.b.work.pairs, item, from, each)
+}
+
+// WorkFor is that of a Txn.
+func (b *Board) WorkFor(item, from string, each func(key string, version uint64) bool) {
+	workIn(treesOf(b).work, item, from, each)
+}
+
+func workIn(pairs *stringSet, item, from string, each func(key string, version uint64) bool) {
+	if pairs == nil {
+		return
+	}
+	prefix := item + "\x00"
+	pairs.Ascend(prefix+from, func(pair string) bool {
+		version, isOfItem := strings.CutPrefix(pair, prefix)
+		key, number, _ := strings.Cut(version, "\x00")
+		return isOfItem && each(key, binary.BigEndian.Uint64([]byte(number)))
+	})
+}
+
+// IsOnlyWorkFor tells whether a key is no item, and each of its versions was written for this one. A delete at its end does not
+// count. What this Txn staged does not show.
+func (x *Txn) IsOnlyWorkFor(item, key string) bool {
+	spared := 0
+	x.eachSpared(key, func(*packed) bool { spared++; return true })
+	return x.b.packedLease(key) == nil && isOnlyWork(&x.b.work.pairs, item, key, x.Before(key), spared)
+}
+
+// IsOnlyWorkFor is that of a Txn.
+func (b *Board) IsOnlyWorkFor(item, key string) bool {
+	spared := 0
+	b.eachSpared(key, func(*packed) { spared++ })
+	return b.Lease(key) == nil && isOnlyWork(treesOf(b).work, item, key, b.Key(key), spared)
+}
+
+// isOnlyWork counts in the index, which is much faster than decoding the versions.
+func isOnlyWork(pairs *stringSet, item, key string, k *Key, spared int) bool {
+	others := len(k.versions) + spared
+	if k.Deleted() {
+		others--
+	}
+	workIn(pairs, item, key, func(found string, _ uint64) bool {
+		if found == key {
+			others--
+		}
+		return found == key
+	})
+	return others == 0
+}
+
+func (b *Board) eachSpared(key string, each func(*packed)) {
+	sparedTable.in(b.published).ascend(sparedPrefix(key), b.at, func(_ string, p *packed) bool {
+		if p.key() == key {
+			each(p)
+		}
+		return p.key() == key
+	})
+}
