@@ -31,11 +31,13 @@ func (n *Node) catchUpLoop() {
 		case n.caught.Load():
 			rest = catchUpRest
 		case !asked:
+			mark, term := n.marker.mark.Load(), n.raft.CurrentTerm()
 			ctx, cancel := context.WithTimeout(n.ctx, catchUpAsk)
 			index, err := n.cfg.Peers.Fence(ctx, id)
 			cancel()
 			if target, asked = index, err == nil; asked {
 				rest = 0
+				n.history.noteCommit(mark, term, index)
 			}
 		case n.fsm.Applied() >= target:
 			n.caught.Store(true)

@@ -331,18 +331,23 @@ type guardedSnapshots struct {
 	sends      *sendWatch
 	unreadable map[string]bool    // found at the start
 	restored   *raft.SnapshotMeta // at the start; nil: none
+	readers    snapshotReaders
+	writers    atomic.Int32 // snapshots that are begun, and neither closed nor given up
 }
 
 func (g *guardedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration,
 	confIndex uint64, tr raft.Transport) (sink raft.SnapshotSink, err error) {
+	g.writers.Add(1)
+	ended := sync.OnceFunc(func() { g.writers.Add(-1) })
 	err = g.s.call("create a snapshot", 0, func() (err error) {
 		sink, err = g.SnapshotStore.Create(version, index, term, conf, confIndex, tr)
 		return err
 	})
 	if err != nil {
+		ended()
 		return nil, err
 	}
-	k := &guardedSink{SnapshotSink: sink, s: g.s}
+	k := &guardedSink{SnapshotSink: sink, s: g.s, ended: ended}
 	if g.sends != nil {
 		g.sends.n.noteSnapshotted()
 		k.room = g.sends.n.roomToGoOn
@@ -357,6 +362,12 @@ type guardedSink struct {
 	bytes    int64
 	progress *progress
 	room     func() error // its error ends the snapshot, but not the node; may be nil
+	ended    func()
+}
+
+func (g *guardedSink) Cancel() error {
+	defer g.ended()
+	return g.SnapshotSink.Cancel()
 }
 
 func (g *guardedSink) Write(b []byte) (n int, err error) {
@@ -376,6 +387,7 @@ func (g *guardedSink) Write(b []byte) (n int, err error) {
 
 // Close makes the snapshot durable, which takes as long as its bytes.
 func (g *guardedSink) Close() error {
+	defer g.ended()
 	return g.s.call("close a snapshot", time.Duration(g.bytes/bytesPerMiB)*perSnapshotMiB, g.SnapshotSink.Close)
 }
 

@@ -38,6 +38,7 @@ func logFileName(kind string) string {
 type closingLog interface {
 	raft.LogStore
 	io.Closer
+	scrubbedLog
 }
 
 // openLog opens a log of a directory, or makes it where there was none. Its entries are checked when
@@ -48,7 +49,8 @@ func openLog(d *Dir, kind, path string, o wal.Options) (closingLog, error) {
 		if err != nil {
 			return nil, err
 		}
-		return sealedBolt{Sealed(store), store}, nil
+		file := &boltLog{dir: d, path: path, store: store}
+		return sealedBolt{Sealed(file), file, file}, nil
 	}
 	return openWAL(d, path, o)
 }
@@ -56,6 +58,7 @@ func openLog(d *Dir, kind, path string, o wal.Options) (closingLog, error) {
 type sealedBolt struct {
 	raft.LogStore
 	io.Closer
+	scrubbedLog
 }
 
 func openWAL(d *Dir, path string, o wal.Options) (closingLog, error) {

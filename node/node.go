@@ -110,6 +110,7 @@ type Node struct {
 	restores  *watchedFSM
 	stores    Stores // as raft sees them, without its cache
 	cuts      *guardedLog
+	snapshots *guardedSnapshots
 	cachedLog raft.LogStore // raft's cache above cuts
 	raftEnded chan struct{} // closed when raft has stopped, and answers no future any more
 	marker    commitMarker
@@ -138,6 +139,8 @@ type Node struct {
 
 	skipped    []string // snapshots that could not be read at the start
 	startIndex uint64   // of the one that could
+
+	snapshotLock chan struct{} // see lockSnapshots
 
 	levelLock chan struct{} // see lockLevel
 	levelRose chan struct{} // wakes followCapacity
@@ -178,7 +181,8 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	given := cfg.Timing
 	cfg = cfg.withDefaults()
 	n := &Node{cfg: cfg, given: given, log: cfg.Logger, clock: newBoardClock(cfg.Clock), queue: newQueue(),
-		suspects: make(chan uint64, 1), lost: make(chan string, 1), levelLock: make(chan struct{}, 1), levelRose: make(chan struct{}, 1)}
+		suspects: make(chan uint64, 1), lost: make(chan string, 1), levelLock: make(chan struct{}, 1), levelRose: make(chan struct{}, 1),
+		snapshotLock: make(chan struct{}, 1)}
 	n.began = n.clock.source.Mono()
 	n.cfg.ScrubSteps = append([]ScrubStep{n.scrubValues}, cfg.ScrubSteps...)
 	n.ctx, n.end = context.WithCancel(context.Background())
@@ -195,7 +199,8 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 		Unheard:  func() bool { return n.restores.replaying || n.proposer.awaited.Load() == 0 },
 		Diverged: func(index uint64, _, _ [16]byte) { n.suspect(index) }})
 	n.restores, n.transfer.n = &watchedFSM{FSM: n.fsm, n: n, took: -1}, n
-	n.marker.n, n.history.n, n.transport.intercept = n, n, n.history.intercept
+	n.marker.n, n.history.n = n, n
+	n.transport.intercept = func(rpc *raft.RPC) bool { return n.history.intercept(rpc) || n.skipOlderSnapshot(rpc) }
 	n.transport.rewrite = n.matchSnapshotEnd
 	n.marker.load(s.Mark)
 	n.raftEnded = make(chan struct{})
@@ -223,6 +228,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.loops.Go(n.catchUpLoop)
 	n.loops.Go(n.snapshotLoop)
 	n.loops.Go(n.reclaimLoop)
+	n.loops.Go(n.scrubLoop)
 	n.loops.Go(n.trimValuesLoop)
 	n.loops.Go(n.marker.syncLoop)
 	n.loops.Go(n.fence.run)
@@ -282,7 +288,7 @@ func (n *Node) prepare(s Stores) error {
 		Log:       n.cuts,
 		Stable:    &guardedStable{inner: s.Stable, s: n.sentinel, opened: n.opened.Load},
 		Snapshots: snapshots,
-		Close:     s.Close, Free: s.Free, Where: s.Where, Values: s.Values, raftDir: s.raftDir, onDisk: s.onDisk,
+		Close:     s.Close, Free: s.Free, Where: s.Where, Values: s.Values, Scrub: s.Scrub, raftDir: s.raftDir, onDisk: s.onDisk,
 	}
 	if planted.Bug("M24") { // the bug: a vote is two records
 		n.stores.Stable = s.Stable
@@ -291,7 +297,8 @@ func (n *Node) prepare(s Stores) error {
 	if err != nil {
 		return err
 	}
-	snapshots.unreadable, snapshots.restored = unreadable, snap
+	n.snapshots, snapshots.unreadable, snapshots.restored = snapshots, unreadable, snap
+	n.loadScrubRecord(s)
 	if free, _, known := n.Space(); known && free < reserveBytes { // only now is it known which snapshot the node needs
 		n.relieveFullVolume()
 	}

@@ -118,6 +118,10 @@ func (s *Survivor) writeFirstSnapshot(stores Stores, nodeID string) error {
 	if err := errors.Join(content.Persist(sink), stores.Stable.SetUint64([]byte(keyCurrentTerm), term)); err != nil {
 		return err
 	}
+	// Without the record, the node would scrub again for an erasure of long ago, and remove the old data at once.
+	if err := s.scrub.save(stores.Stable); err != nil {
+		return err
+	}
 	_, written, err := snapshots.Open(sink.ID())
 	if err != nil {
 		return err

@@ -47,9 +47,20 @@ type historyGuard struct {
 	n *Node
 
 	heard    atomic.Int64 // monotonic: when this node last led, or heard from a leader
-	compared bool         // a leader has shown an entry that this node holds, since the start or the last silence
-	term     uint64       // of the last append
-	refusal  error        // once set, the answer to everything
+	short    atomic.Pointer[shortLeader]
+	compared bool   // a leader has shown an entry that this node holds, since the start or the last silence
+	term     uint64 // of the last append
+	refusal  error  // once set, the answer to everything
+}
+
+// shortLeader is a leader that has named a commit index below an entry which this node had applied before it asked.
+type shortLeader struct{ term, commit uint64 }
+
+// noteCommit takes the answer to a fence, with the mark and the term from before the question. Any goroutine may call it.
+func (g *historyGuard) noteCommit(mark *commitMark, term, commit uint64) {
+	if commit < mark.Index {
+		g.short.Store(&shortLeader{term, commit})
+	}
 }
 
 // intercept answers a request that raft must not see, and reports whether it did.
@@ -146,6 +157,12 @@ func (g *historyGuard) appendConflict(mark *commitMark, r *raft.AppendEntriesReq
 			return fmt.Sprintf("its entry %d has other contents, because term %d had two elections", e.Index, e.Term)
 		case ours.Term != e.Term && g.aboveSnapshots(e.Index):
 			return fmt.Sprintf("its entry %d is of term %d, not %d", e.Index, e.Term, ours.Term)
+		}
+	}
+	// The leader's log may end before this one begins, as after a scrub. No entry can be compared then.
+	if short := g.short.Load(); short != nil && short.term == r.Term && !isHeartbeat(r) {
+		if r.PrevLogEntry < mark.Index && g.stored(r.PrevLogEntry) == nil {
+			return fmt.Sprintf("it has committed only %d entries", short.commit)
 		}
 	}
 	return ""

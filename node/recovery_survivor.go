@@ -29,6 +29,7 @@ type Survivor struct {
 	dir    *Dir
 	fsm    *fsm.FSM
 	values *valuefile.Store // of fsm; nil in a directory in memory
+	scrub  scrubRecord      // of the node's last scrub
 	fatal  error            // the fatal error that fsm has reported; its state is then unusable
 }
 
@@ -119,7 +120,7 @@ func (s *Survivor) read() (err error) {
 		// Trimming the stopped node's file of large values makes room for the survivor's own. A lack of room is reported below.
 		_ = stores.Values.Trim()
 	}
-	stores.Snapshots = sealedSnapshots{stores.Snapshots}
+	stores.Snapshots, s.scrub = sealedSnapshots{stores.Snapshots}, readScrubRecord(stores.Stable)
 	if err := s.beginState(); err != nil {
 		return storeError(s.dir.path, err)
 	}

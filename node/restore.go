@@ -23,7 +23,9 @@ const (
 type watchedFSM struct {
 	*fsm.FSM
 	n   *Node
-	end atomic.Pointer[snapshotEnd] // of the newest restore
+	end atomic.Pointer[snapshotEnd] // of the newest restore, or of a scrub's snapshot since
+
+	arriving atomic.Int32 // snapshots of a leader that raft was given, and has not answered
 
 	work atomic.Int64 // the nanoseconds that applying has taken since the start
 
@@ -100,7 +102,7 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 	mono := w.n.clock.source.Mono
 	began := mono()
 	opened := openedOf(rc)
-	if opened != nil && isChecked(opened.ReadCloser) {
+	if opened != nil && isChecked(opened.content) {
 		rc = selfChecking{rc}
 	}
 	if err := w.FSM.Restore(rc); err != nil {

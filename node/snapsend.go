@@ -74,12 +74,12 @@ func (w *sendWatch) end(what string, why error) {
 
 // Open opens a snapshot. Raft does so to send it and to restore it.
 func (g *guardedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	meta, rc, err := g.SnapshotStore.Open(id)
+	meta, reader, err := g.readers.begin(g.SnapshotStore, id)
 	if err != nil {
 		g.sends.heard("open snapshot "+id, err)
 		return nil, nil, err
 	}
-	o := &openedSnapshot{ReadCloser: rc, id: id, index: meta.Index, term: meta.Term, sends: g.sends}
+	o := &openedSnapshot{snapshotReader: reader, index: meta.Index, term: meta.Term, sends: g.sends}
 	if g.sends != nil {
 		o.progress = &progress{n: g.sends.n, doing: "restoring a snapshot", size: meta.Size}
 		if g.sends.n.opened.Load() && g.sends.n.raft.State() == raft.Leader {
@@ -92,16 +92,10 @@ func (g *guardedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, e
 // List lists the snapshots, the newest first, without those that were found unreadable at the
 // start: what raft sends is then one that can be read, with the log behind it (RAFT P21, P22).
 func (g *guardedSnapshots) List() ([]*raft.SnapshotMeta, error) {
-	metas, err := g.SnapshotStore.List()
+	kept, err := g.readable()
 	if err != nil {
 		g.sends.heard("list the snapshots", err)
 		return nil, err
-	}
-	var kept []*raft.SnapshotMeta
-	for _, m := range metas {
-		if !g.unreadable[m.ID] {
-			kept = append(kept, m)
-		}
 	}
 	if g.restored != nil && !g.sends.n.opened.Load() && (len(kept) == 0 || kept[0].ID != g.restored.ID) {
 		return nil, fmt.Errorf("snapshot %s was restored and is not the newest any more: raft would go on from another state", g.restored.ID)
@@ -112,10 +106,20 @@ func (g *guardedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	return kept, nil
 }
 
+// readable is List for a caller that does not send a snapshot.
+func (g *guardedSnapshots) readable() (kept []*raft.SnapshotMeta, _ error) {
+	metas, err := g.SnapshotStore.List()
+	for _, m := range metas {
+		if !g.unreadable[m.ID] {
+			kept = append(kept, m)
+		}
+	}
+	return kept, err
+}
+
 // openedSnapshot is a snapshot that is being read.
 type openedSnapshot struct {
-	io.ReadCloser
-	id       string
+	*snapshotReader
 	index    uint64
 	term     uint64
 	sends    *sendWatch
@@ -123,9 +127,10 @@ type openedSnapshot struct {
 }
 
 func (o *openedSnapshot) Read(b []byte) (int, error) {
-	n, err := o.ReadCloser.Read(b)
+	n, err := o.snapshotReader.Read(b)
 	o.progress.moved(n)
 	switch {
+	case errors.Is(err, errSnapshotScrubbed): // that says nothing about the disk
 	case errors.Is(err, io.EOF):
 		o.sends.heard("read snapshot "+o.id, nil)
 	case err != nil:

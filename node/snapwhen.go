@@ -186,7 +186,7 @@ func (n *Node) snapshotLoop() {
 			n.log.Warn("a snapshot is due and does not fit, so the log is not cut", "directory", n.stores.Where, "bytes", next, "hint", spaceHint)
 			newest.warned = true
 		}
-		if !fits || !n.takeSnapshot(trailing) {
+		if !fits || n.takeSnapshot(trailing) != nil {
 			continue
 		}
 		if kept, err = n.cuts.snaps.List(); err == nil && len(kept) > 0 {
@@ -196,8 +196,25 @@ func (n *Node) snapshotLoop() {
 	}
 }
 
-// takeSnapshot leaves so many entries in the log at least, and tells whether it has succeeded.
-func (n *Node) takeSnapshot(trailing uint64) bool {
+// lockSnapshots lets the node write one snapshot of its own accord at a time, because each checks only its own need of space.
+// It is false if the node stops.
+func (n *Node) lockSnapshots() bool {
+	select {
+	case n.snapshotLock <- struct{}{}:
+		return true
+	case <-n.stop:
+		return false
+	}
+}
+
+func (n *Node) unlockSnapshots() { <-n.snapshotLock }
+
+// takeSnapshot leaves so many entries in the log at least.
+func (n *Node) takeSnapshot(trailing uint64) error {
+	if !n.lockSnapshots() {
+		return raft.ErrRaftShutdown
+	}
+	defer n.unlockSnapshots()
 	if config := n.raft.ReloadableConfig(); config.TrailingLogs != trailing {
 		config.TrailingLogs = trailing
 		if err := n.raft.ReloadConfig(config); err != nil {
@@ -214,5 +231,5 @@ func (n *Node) takeSnapshot(trailing uint64) bool {
 	if err != nil && !errors.Is(err, raft.ErrRaftShutdown) && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		n.log.Warn("no snapshot was taken", "error", err)
 	}
-	return err == nil
+	return err
 }

@@ -134,6 +134,8 @@ func helpsToFreeSpace(cmd *boardpb.Command) bool {
 	case *boardpb.Command_Purge, *boardpb.Command_Delete, *boardpb.Command_FileDelete, *boardpb.Command_ArchiveMessages,
 		*boardpb.Command_BoardDelete, *boardpb.Command_BoardCompact, *boardpb.Command_AttachmentSweep:
 		return true
+	case *boardpb.Command_Erase, *boardpb.Command_Scrub:
+		return true
 	case *boardpb.Command_CancelItems: // a waiting item can be purged only after that
 		return true
 	case *boardpb.Command_LoopOpen, *boardpb.Command_LoopKeepalive, *boardpb.Command_LoopClose: // clients purge in a loop

@@ -151,7 +151,7 @@ func (n *Node) keepOneSnapshot() uint64 {
 	}
 	oldest := newest.Index
 	for _, older := range kept[1:] {
-		if err := n.removeSnapshot(older); err == nil {
+		if err := removeSnapshot(filepath.Join(n.stores.snapshotsDir(), older.ID)); err == nil {
 			n.log.Info("removed an older snapshot, because little space is left", "snapshot", older.ID, "bytes", older.Size)
 		} else if !errors.Is(err, os.ErrNotExist) {
 			oldest = older.Index
@@ -165,12 +165,11 @@ func (n *Node) keepOneSnapshot() uint64 {
 
 // removeSnapshot first renames the snapshot as if it were unfinished, so that the next start removes whatever a crash leaves of
 // it.
-func (n *Node) removeSnapshot(meta *raft.SnapshotMeta) error {
-	path := filepath.Join(n.stores.snapshotsDir(), meta.ID)
-	if err := platform.Rename(path, path+".tmp"); err != nil {
+func removeSnapshot(path string) error {
+	if err := platform.Rename(path, path+unfinishedSuffix); err != nil {
 		return err
 	}
-	return os.RemoveAll(path + ".tmp")
+	return os.RemoveAll(path + unfinishedSuffix)
 }
 
 // cutLogBefore deletes the log entries before an index, but for a short tail. It keeps what a running follower still lacks,

@@ -39,6 +39,7 @@ type Stores struct {
 	Where string // the directory, for messages
 	// Values is an empty store for the large values of the state; nil: they stay in memory.
 	Values *valuefile.Store
+	Scrub  ScrubStore // nil: the node never scrubs
 
 	raftDir string // where OpenStores found the files; "" for other stores
 	onDisk  bool   // raftDir is not in memory
@@ -109,6 +110,7 @@ func OpenStores(d *Dir, logger hclog.Logger) (Stores, error) {
 	}
 	mark := &markFile{path: filepath.Join(base, markFileName)}
 	return Stores{Log: logs, Stable: stable, Snapshots: steadySnapshots{snaps, filepath.Join(base, "snapshots")}, Mark: mark,
+		Scrub:  scrubbedDir{path: d.path, logKind: id.LogStore, log: logs},
 		Values: largeValues, raftDir: base, onDisk: !platform.IsInMemory(base),
 		Close: func() error { return errors.Join(closeAll(), mark.Close(), largeValues.Close()) },
 		Free:  func() (uint64, error) { return platform.DiskFree(base) }, Where: d.path}, nil

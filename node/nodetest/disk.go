@@ -65,11 +65,11 @@ func (d *Disk) Copy() (*Disk, error) {
 // PutBack makes the disk hold what a copy holds.
 func (d *Disk) PutBack(saved *Disk) {
 	saved.mu.Lock()
-	content := saved.now.clone()
+	content, serial := saved.now.clone(), saved.serial
 	saved.mu.Unlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.now, d.undos, d.older = content, nil, nil
+	d.now, d.undos, d.older, d.serial = content, nil, nil, max(d.serial, serial)
 }
 
 // Stores are the disk as a process opens it. All values go to its file of large values, so that short ones test it too.
@@ -78,7 +78,7 @@ func (d *Disk) Stores() node.Stores {
 	defer d.mu.Unlock()
 	s := &store{d: d, gone: make(chan struct{})}
 	d.open = append(d.open, s)
-	return node.Stores{Log: node.Sealed(s), Stable: s, Snapshots: s, Mark: s, Values: memfile.NewStore(), Where: "memory", Close: func() error {
+	return node.Stores{Log: node.Sealed(s), Stable: s, Snapshots: s, Mark: s, Scrub: s, Values: memfile.NewStore(), Where: "memory", Close: func() error {
 		d.close(s)
 		return nil
 	}}

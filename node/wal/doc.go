@@ -14,6 +14,9 @@
 // newest one is written to, and removes the oldest when no entry of theirs is left. An append
 // waits for it only when a whole segment was written faster than the next one was filled.
 //
+// A cut therefore removes no byte of the newest segment. For a scrub, Rotate ends that segment
+// early, and AwaitRemoved waits for the keeper.
+//
 // Where each entry lies is in memory, 8 bytes for one. A read is one read of the file, checked
 // against what was written, and waits for no disk but its own.
 //

@@ -17,7 +17,8 @@ type keeper struct {
 
 	wanted chan uint64 // the number of the segment to make; at most one is asked for at a time
 	made   chan spare
-	wake   chan struct{} // there is something to remove
+	wake   chan struct{}   // there is something to remove
+	asked  chan chan error // somebody waits until all is removed
 	stop   chan struct{}
 	done   sync.WaitGroup
 
@@ -35,7 +36,7 @@ type spare struct {
 
 func newKeeper(files Files, size int64, fail func(error)) *keeper {
 	k := &keeper{files: files, size: size, fail: fail, wanted: make(chan uint64, 1), made: make(chan spare, 1),
-		wake: make(chan struct{}, 1), stop: make(chan struct{})}
+		wake: make(chan struct{}, 1), asked: make(chan chan error), stop: make(chan struct{})}
 	k.done.Go(k.run)
 	return k
 }
@@ -49,10 +50,30 @@ func (k *keeper) run() {
 			s, err := k.prepare(n)
 			k.made <- spare{s, err}
 		case <-k.wake:
-			if err := k.removeDead(); err != nil {
-				k.fail(err)
-			}
+			_ = k.removeOrFail() // a file that is in use goes with the next removal
+		case answer := <-k.asked:
+			answer <- k.removeOrFail()
 		}
+	}
+}
+
+// removeOrFail returns nil if no dead segment is left.
+func (k *keeper) removeOrFail() error {
+	err := k.removeDead()
+	if err != nil && !platform.IsInUse(err) { // a backup program on Windows may have a file open
+		k.fail(err)
+	}
+	return err
+}
+
+// awaitRemoved removes the dead segments now, and syncs the directory.
+func (k *keeper) awaitRemoved() error {
+	answer := make(chan error, 1)
+	select {
+	case k.asked <- answer:
+		return <-answer
+	case <-k.stop:
+		return errClosed
 	}
 }
 
@@ -131,11 +152,7 @@ func (k *keeper) removeDead() error {
 		k.closed = append(k.closed, s.number)
 	}
 	for len(k.closed) > 0 {
-		err := k.files.Remove(segmentName(k.closed[0]))
-		if platform.IsInUse(err) { // a backup program on Windows, for example; the next removal tries again
-			break
-		}
-		if err != nil {
+		if err := k.files.Remove(segmentName(k.closed[0])); err != nil {
 			return err
 		}
 		k.closed = k.closed[1:]

@@ -32,6 +32,8 @@ type Log struct {
 	sealed  bool       // nothing more goes into it
 	buf     []byte     // of appends; bounded by a segment
 
+	rotatedTo uint64 // the segment that Rotate began last; guarded by write
+
 	mu     sync.RWMutex // never held during a call of the disk
 	index  index
 	broken error // after it nothing is known of what is on the disk
@@ -166,22 +168,23 @@ func (l *Log) append(entries []*raft.Log) (n int, err error) {
 	}
 	buf, at := l.begin()
 	from := at + int64(len(buf))
-	for i, e := range entries[:n] {
-		f := entryFrame(e)
-		f.append, f.more = l.appends+1, i < n-1
-		buf = f.put(buf, l.salt, at+int64(len(buf)), e.Data, e.Extensions)
-	}
-	if err := l.flush(buf, at); err != nil {
+	if err := l.flush(l.putEntries(buf, at, entries[:n]), at); err != nil {
 		return 0, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range entries[:n] {
-		size := entrySize(e)
-		l.index.add(e.Index, place{uint32(from), uint32(size)})
-		from += int64(size)
-	}
+	l.index.addAll(entries[:n], from)
 	return n, nil
+}
+
+// putEntries ends the next append with these entries. Its buffer goes to a position of the file.
+func (l *Log) putEntries(buf []byte, at int64, entries []*raft.Log) []byte {
+	for i, e := range entries {
+		f := entryFrame(e)
+		f.append, f.more = l.appends+1, i < len(entries)-1
+		buf = f.put(buf, l.salt, at+int64(len(buf)), e.Data, e.Extensions)
+	}
+	return buf
 }
 
 // room is what entries may take up in the newest segment: its last frame says that it ends.

@@ -85,13 +85,14 @@ const (
 	cutEnd
 	cutAll
 	reopen
+	rotate
 	steps
 )
 
 func drawSteps(t *rapid.T) []step {
 	number := func(name string, n int) int { return rapid.IntRange(0, n).Draw(t, name) }
 	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
-		s := step{do: rapid.SampledFrom([]int{store, store, store, store, storeBehindGap, cutBeginning, cutEnd, cutAll, reopen}).Draw(t, "do"),
+		s := step{do: rapid.SampledFrom([]int{store, store, store, store, storeBehindGap, cutBeginning, cutEnd, cutAll, reopen, rotate}).Draw(t, "do"),
 			n: number("n", 12), size: rapid.SampledFrom([]int{0, 1, 8, 60, 500, 1100, 3000}).Draw(t, "size"), seed: rapid.Uint64().Draw(t, "seed")}
 		if rapid.Bool().Draw(t, "fails") {
 			s.fault, s.how = 1+number("call", 8), number("how", 3)
@@ -174,6 +175,11 @@ func (w *world) take(s step) (may []entries, err error) {
 		err = cut(m.last()-min(m.last(), uint64(s.n)), m.last())
 	case cutAll:
 		err = cut(m.first(), m.last())
+	case rotate:
+		var through uint64
+		if through, err = w.log.Rotate(m.last() + 1 - min(m.last(), uint64(s.n))); err == nil && s.seed%2 == 0 {
+			err = errors.Join(cut(0, through), w.log.AwaitRemoved())
+		}
 	}
 	return may, err
 }

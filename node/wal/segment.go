@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/hashicorp/raft"
 )
 
 // span is the entries from first up to and without next; the zero span is an empty log, which
@@ -69,6 +71,15 @@ func (x *index) add(i uint64, p place) {
 		x.live.first = i
 	}
 	x.live.next = i + 1
+}
+
+// addAll adds entries whose frames follow one another from a position on.
+func (x *index) addAll(entries []*raft.Log, at int64) {
+	for _, e := range entries {
+		size := entrySize(e)
+		x.add(e.Index, place{uint32(at), uint32(size)})
+		at += int64(size)
+	}
 }
 
 // cut leaves the entries of a span, which is a part of what there is.

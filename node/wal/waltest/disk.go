@@ -131,6 +131,35 @@ func (d *Disk) PowerLoss(dice *rand.Rand) {
 	d.names, d.kept = left, maps.Clone(left)
 }
 
+// AfterPowerLoss is another disk with what a power loss would leave of this one now.
+func (d *Disk) AfterPowerLoss(dice *rand.Rand) *Disk {
+	d.mu.Lock()
+	c, copies := New(), map[*file]*file{}
+	copyAll := func(from, to map[string]*file) {
+		for name, f := range from {
+			if copies[f] == nil {
+				copies[f] = &file{now: bytes.Clone(f.now), kept: bytes.Clone(f.kept), dirty: maps.Clone(f.dirty)}
+			}
+			to[name] = copies[f]
+		}
+	}
+	copyAll(d.names, c.names)
+	copyAll(d.kept, c.kept)
+	d.mu.Unlock()
+	c.PowerLoss(dice)
+	return c
+}
+
+// Holds tells whether a text is in a file, or may be in one after a power loss.
+func (d *Disk) Holds(text string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	files := slices.AppendSeq(slices.Collect(maps.Values(d.names)), maps.Values(d.kept))
+	return slices.ContainsFunc(files, func(f *file) bool {
+		return bytes.Contains(f.now, []byte(text)) || bytes.Contains(f.kept, []byte(text))
+	})
+}
+
 // lose mixes what was synced with what was not, sector by sector.
 func (f *file) lose(dice *rand.Rand) {
 	way := dice.IntN(4) // all that was written, nothing of it, or some
