@@ -480,6 +480,8 @@ func settings(c *call) *boardpb.BoardSettings {
 				ns.KeepDone = uint32(c.uint(value))
 			} else if value, ok := strings.CutPrefix(w, "keep_for:"); ok {
 				ns.KeepDoneMs = c.ms(value)
+			} else if value, ok := strings.CutPrefix(w, "expire:"); ok {
+				ns.KeepMs = c.ms(value)
 			} else if w == "keep_results" {
 				ns.KeepResults = true
 			} else if w == "unique" {

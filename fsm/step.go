@@ -64,7 +64,11 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 	if level := c.GetLevel().GetLevel(); level > MaxLevel && !refusesUnknownLevels(m.state) && board.Permit(c) == nil {
 		return nil, fmt.Errorf("the cluster rises to feature level %d, and this binary knows %d: upgrade it", level, MaxLevel)
 	}
+	wall := m.state.Wall()
 	m.state.SetTime(stamp.TMs, stamp.WallMs)
+	if m.state.Wall() < wall {
+		m.state.RestartSweeps()
+	}
 	if o := c.GetUploadBegin(); o != nil {
 		m.removeCrowdedOut(o)
 	}
@@ -84,6 +88,7 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 		return r
 	}
 	m.expire(c)
+	m.expireByAge()
 	if c.Board == state.ClusterBoard {
 		return m.onCluster(c)
 	}

@@ -128,6 +128,9 @@ func (k *ticker) proposeIfDue(n *Node) {
 	}
 	v := n.fsm.View()
 	_, deadline := v.Deadline()
+	if t := v.SweepWallMs(); t > 0 && t <= n.Wall().UnixMilli() { // records that expire by age need no tick before they are due
+		deadline = true
+	}
 	now, writes := n.clock.source.Mono(), n.writes.Load()
 	compare := writes != k.writes && now-k.at >= compareEach
 	// Until an old cluster has risen to level 3, a wait can stay overdue. A tick that changed nothing is not repeated at once.

@@ -58,6 +58,7 @@ func Settings(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts) Objec
 		n.AddSet("lease_ms", ns.GetLeaseMs())
 		n.AddSet("max_value_bytes", ns.GetMaxValueBytes())
 		n.AddSet("max_attempts", ns.GetMaxAttempts())
+		n.AddSet("keep_ms", ns.GetKeepMs())
 		n.AddSet("keep_done", ns.GetKeepDone())
 		n.AddSet("keep_done_ms", ns.GetKeepDoneMs())
 		n.AddSet("keep_results", ns.GetKeepResults())

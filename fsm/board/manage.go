@@ -18,12 +18,14 @@ var (
 		usesLevel3: func(o *boardpb.BoardCreate) bool { return exceedsOldCap(o.GetSettings()) },
 		usesLevel4: func(o *boardpb.BoardCreate) bool { return setsLevel4(o.GetSettings()) },
 		usesLevel6: func(o *boardpb.BoardCreate) bool { return setsLevel6(o.GetSettings()) },
+		usesLevel7: func(o *boardpb.BoardCreate) bool { return setsKeepMs(o.GetSettings()) },
 		check:      func(o *boardpb.BoardCreate) *boardpb.Result { return checkSettings(o.Settings, false) }})
 	boardSetOp = boardOp(operation[*boardpb.BoardSet]{flags: recallsAll, manage: BoardSet, build: buildIndexes,
 		usesLevel2: func(o *boardpb.BoardSet) bool { return setsRetention(o.GetSettings()) },
 		usesLevel3: func(o *boardpb.BoardSet) bool { return exceedsOldCap(o.GetSettings()) },
 		usesLevel4: func(o *boardpb.BoardSet) bool { return setsLevel4(o.GetSettings()) },
 		usesLevel6: func(o *boardpb.BoardSet) bool { return setsLevel6(o.GetSettings()) },
+		usesLevel7: func(o *boardpb.BoardSet) bool { return setsKeepMs(o.GetSettings()) },
 		check:      func(o *boardpb.BoardSet) *boardpb.Result { return checkSettings(o.Settings, true) },
 		jobName:    func(o *boardpb.BoardSet) string { return "the change of the namespaces of board " + o.Name },
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {

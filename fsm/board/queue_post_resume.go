@@ -146,7 +146,7 @@ func saveBacklog(x *state.Txn, record *boardpb.Backlog) {
 	// If neither case applies, UntilTMs stays 0. The record has then expired at once, and is dropped below.
 	if !isComplete(record) {
 		record.UntilTMs = x.T() + state.BacklogIdleMs
-	} else if x.Schema().Retains() {
+	} else if x.Schema().RemovesItems() {
 		record.UntilTMs = x.T() + state.BacklogKeptMs
 	}
 	list := slices.DeleteFunc(append(slices.Clone(x.Backlogs()), record), func(known *boardpb.Backlog) bool {

@@ -115,6 +115,7 @@ type purger struct {
 	x           *state.Txn
 	dryRun      bool           // it counts what it would remove, and removes nothing
 	byRetention bool           // never beside dryRun; the tally then has no bytes
+	reason      string         // of its delete events; "": reasonPurged
 	tally       *boardpb.Tally // never nil, and shared by all copies of the purger
 }
 
@@ -229,7 +230,7 @@ func (p purger) remove(key string) {
 	}
 	p.x.Budget().Spend(limits.ReadWork * p.x.AttachmentCount(key))
 	ev := p.x.NewEvent()
-	ev.Kind, ev.Surface, ev.Key, ev.Reason = boardpb.Kind_KIND_DELETE, boardpb.Surface_SURFACE_KV, key, reasonPurged
+	ev.Kind, ev.Surface, ev.Key, ev.Reason = boardpb.Kind_KIND_DELETE, boardpb.Surface_SURFACE_KV, key, cmp.Or(p.reason, reasonPurged)
 	ev.PriorVersion = p.x.Key(key).NewestVersion()
 	ev.Version = p.x.Remove(key)
 	p.x.Emit(ev)

@@ -639,6 +639,7 @@ const (
 	Kind_KIND_TRIGGER_ADD         Kind = 54 // key: the pattern of its items; reason: its name
 	Kind_KIND_TRIGGER_REMOVE      Kind = 55
 	Kind_KIND_ERASE               Kind = 56 // of a version, a message, a file or a phase; a whole key gets KIND_DELETE
+	Kind_KIND_EXPIRE              Kind = 58 // the appended entries of a key up to this version; a whole key gets KIND_DELETE
 	// notes
 	Kind_KIND_CONFLICT       Kind = 64
 	Kind_KIND_REFUSED        Kind = 65
@@ -704,6 +705,7 @@ var (
 		54: "KIND_TRIGGER_ADD",
 		55: "KIND_TRIGGER_REMOVE",
 		56: "KIND_ERASE",
+		58: "KIND_EXPIRE",
 		64: "KIND_CONFLICT",
 		65: "KIND_REFUSED",
 		66: "KIND_FENCE_REJECTED",
@@ -765,6 +767,7 @@ var (
 		"KIND_TRIGGER_ADD":         54,
 		"KIND_TRIGGER_REMOVE":      55,
 		"KIND_ERASE":               56,
+		"KIND_EXPIRE":              58,
 		"KIND_CONFLICT":            64,
 		"KIND_REFUSED":             65,
 		"KIND_FENCE_REJECTED":      66,
@@ -1446,7 +1449,7 @@ func (x Lineage_Withdrawn) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Lineage_Withdrawn.Descriptor instead.
 func (Lineage_Withdrawn) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108, 0}
 }
 
 type FollowUp_Kind int32
@@ -1562,7 +1565,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -11210,6 +11213,92 @@ func (x *Namespace) GetKeepMs() int64 {
 	return 0
 }
 
+// ExpirySweep says how far expiry by age has got, while records stay beyond their age because they are needed (feature level 7).
+type ExpirySweep struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	BeganWallMs int64                  `protobuf:"varint,1,opt,name=began_wall_ms,json=beganWallMs,proto3" json:"began_wall_ms,omitempty"` // when the first record stayed
+	BeganRev    uint64                 `protobuf:"varint,2,opt,name=began_rev,json=beganRev,proto3" json:"began_rev,omitempty"`
+	Stayed      int64                  `protobuf:"varint,3,opt,name=stayed,proto3" json:"stayed,omitempty"` // how many have, since then
+	// The last of them.
+	DueWallMs     uint64 `protobuf:"varint,4,opt,name=due_wall_ms,json=dueWallMs,proto3" json:"due_wall_ms,omitempty"`
+	Version       uint64 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
+	Key           string `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpirySweep) Reset() {
+	*x = ExpirySweep{}
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpirySweep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpirySweep) ProtoMessage() {}
+
+func (x *ExpirySweep) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpirySweep.ProtoReflect.Descriptor instead.
+func (*ExpirySweep) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+}
+
+func (x *ExpirySweep) GetBeganWallMs() int64 {
+	if x != nil {
+		return x.BeganWallMs
+	}
+	return 0
+}
+
+func (x *ExpirySweep) GetBeganRev() uint64 {
+	if x != nil {
+		return x.BeganRev
+	}
+	return 0
+}
+
+func (x *ExpirySweep) GetStayed() int64 {
+	if x != nil {
+		return x.Stayed
+	}
+	return 0
+}
+
+func (x *ExpirySweep) GetDueWallMs() uint64 {
+	if x != nil {
+		return x.DueWallMs
+	}
+	return 0
+}
+
+func (x *ExpirySweep) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *ExpirySweep) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
 type BoardSettings struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Namespaces      []*Namespace           `protobuf:"bytes,1,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
@@ -11239,7 +11328,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11251,7 +11340,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11264,7 +11353,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -11428,7 +11517,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11440,7 +11529,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11453,7 +11542,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Entry) GetKey() string {
@@ -11642,7 +11731,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11654,7 +11743,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11667,7 +11756,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -11745,7 +11834,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11757,7 +11846,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11770,7 +11859,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Readers) GetRef() string {
@@ -11810,7 +11899,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11822,7 +11911,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11835,7 +11924,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -11906,7 +11995,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11918,7 +12007,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11931,7 +12020,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -11971,7 +12060,7 @@ type InputNotes struct {
 
 func (x *InputNotes) Reset() {
 	*x = InputNotes{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11983,7 +12072,7 @@ func (x *InputNotes) String() string {
 func (*InputNotes) ProtoMessage() {}
 
 func (x *InputNotes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11996,7 +12085,7 @@ func (x *InputNotes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputNotes.ProtoReflect.Descriptor instead.
 func (*InputNotes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *InputNotes) GetMarks() []*Mark {
@@ -12062,7 +12151,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12074,7 +12163,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12087,7 +12176,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Mark) GetRef() string {
@@ -12152,7 +12241,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12164,7 +12253,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12177,7 +12266,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Previous) GetOwner() string {
@@ -12372,7 +12461,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12384,7 +12473,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12397,7 +12486,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Lease) GetKey() string {
@@ -12874,7 +12963,7 @@ type Rounds struct {
 
 func (x *Rounds) Reset() {
 	*x = Rounds{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12886,7 +12975,7 @@ func (x *Rounds) String() string {
 func (*Rounds) ProtoMessage() {}
 
 func (x *Rounds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12899,7 +12988,7 @@ func (x *Rounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rounds.ProtoReflect.Descriptor instead.
 func (*Rounds) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Rounds) GetCount() uint32 {
@@ -12963,7 +13052,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12975,7 +13064,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12988,7 +13077,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Lineage) GetEvent() TriggerEvent {
@@ -13199,7 +13288,7 @@ type InputGaps struct {
 
 func (x *InputGaps) Reset() {
 	*x = InputGaps{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13211,7 +13300,7 @@ func (x *InputGaps) String() string {
 func (*InputGaps) ProtoMessage() {}
 
 func (x *InputGaps) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13224,7 +13313,7 @@ func (x *InputGaps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputGaps.ProtoReflect.Descriptor instead.
 func (*InputGaps) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *InputGaps) GetGone() uint64 {
@@ -13290,7 +13379,7 @@ type PatternRuns struct {
 
 func (x *PatternRuns) Reset() {
 	*x = PatternRuns{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13302,7 +13391,7 @@ func (x *PatternRuns) String() string {
 func (*PatternRuns) ProtoMessage() {}
 
 func (x *PatternRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13315,7 +13404,7 @@ func (x *PatternRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRuns.ProtoReflect.Descriptor instead.
 func (*PatternRuns) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *PatternRuns) GetPattern() string {
@@ -13362,7 +13451,7 @@ type PatternRun struct {
 
 func (x *PatternRun) Reset() {
 	*x = PatternRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13374,7 +13463,7 @@ func (x *PatternRun) String() string {
 func (*PatternRun) ProtoMessage() {}
 
 func (x *PatternRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13387,7 +13476,7 @@ func (x *PatternRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRun.ProtoReflect.Descriptor instead.
 func (*PatternRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *PatternRun) GetFromPos() uint64 {
@@ -13461,7 +13550,7 @@ type Ancestry struct {
 
 func (x *Ancestry) Reset() {
 	*x = Ancestry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13473,7 +13562,7 @@ func (x *Ancestry) String() string {
 func (*Ancestry) ProtoMessage() {}
 
 func (x *Ancestry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13486,7 +13575,7 @@ func (x *Ancestry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestry.ProtoReflect.Descriptor instead.
 func (*Ancestry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Ancestry) GetRef() string {
@@ -13541,7 +13630,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13553,7 +13642,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13566,7 +13655,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Ended) GetKey() string {
@@ -13655,7 +13744,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13667,7 +13756,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13680,7 +13769,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Loop) GetId() string {
@@ -13862,7 +13951,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13874,7 +13963,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13887,7 +13976,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -14029,7 +14118,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14041,7 +14130,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14054,7 +14143,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Kept) GetId() string {
@@ -14219,7 +14308,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14231,7 +14320,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14244,7 +14333,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -14456,7 +14545,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14468,7 +14557,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14481,7 +14570,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Node) GetId() string {
@@ -14581,7 +14670,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14593,7 +14682,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14606,7 +14695,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -14672,7 +14761,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14684,7 +14773,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14697,7 +14786,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -14852,7 +14941,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14864,7 +14953,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14877,7 +14966,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -15018,7 +15107,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15030,7 +15119,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15043,7 +15132,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Usage) GetPattern() string {
@@ -15124,7 +15213,7 @@ type DaySeries struct {
 
 func (x *DaySeries) Reset() {
 	*x = DaySeries{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15136,7 +15225,7 @@ func (x *DaySeries) String() string {
 func (*DaySeries) ProtoMessage() {}
 
 func (x *DaySeries) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15149,7 +15238,7 @@ func (x *DaySeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaySeries.ProtoReflect.Descriptor instead.
 func (*DaySeries) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *DaySeries) GetPattern() string {
@@ -15206,7 +15295,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15218,7 +15307,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15231,7 +15320,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -15266,7 +15355,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15278,7 +15367,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15291,7 +15380,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -15326,7 +15415,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15338,7 +15427,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15351,7 +15440,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -15441,7 +15530,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15453,7 +15542,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15466,7 +15555,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -15631,7 +15720,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15643,7 +15732,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15656,7 +15745,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Steered) GetId() string {
@@ -15720,7 +15809,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15732,7 +15821,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15745,7 +15834,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -15912,7 +16001,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15924,7 +16013,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15937,7 +16026,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -16528,7 +16617,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16540,7 +16629,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16553,7 +16642,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -16701,7 +16790,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16713,7 +16802,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16726,7 +16815,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Need) GetKey() string {
@@ -16761,7 +16850,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16773,7 +16862,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16786,7 +16875,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -16824,7 +16913,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16836,7 +16925,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16849,7 +16938,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -16926,7 +17015,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16938,7 +17027,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16951,7 +17040,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *BoardHead) GetName() string {
@@ -17180,7 +17269,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17192,7 +17281,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17205,7 +17294,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Execution) GetId() string {
@@ -17270,7 +17359,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17282,7 +17371,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17295,7 +17384,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -17354,7 +17443,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17366,7 +17455,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17379,7 +17468,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -17528,7 +17617,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17540,7 +17629,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17553,7 +17642,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -17595,7 +17684,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17607,7 +17696,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17620,7 +17709,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -17648,7 +17737,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17660,7 +17749,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17673,7 +17762,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -17754,6 +17843,7 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_JobWait
 	//	*SnapshotRecord_Awaited
 	//	*SnapshotRecord_AskedKeys
+	//	*SnapshotRecord_ExpirySweep
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -17762,7 +17852,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17774,7 +17864,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17787,7 +17877,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -18272,6 +18362,15 @@ func (x *SnapshotRecord) GetAskedKeys() *AskedKeys {
 	return nil
 }
 
+func (x *SnapshotRecord) GetExpirySweep() *ExpirySweep {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_ExpirySweep); ok {
+			return x.ExpirySweep
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -18491,6 +18590,10 @@ type SnapshotRecord_AskedKeys struct {
 	AskedKeys *AskedKeys `protobuf:"bytes,95,opt,name=asked_keys,json=askedKeys,proto3,oneof"`
 }
 
+type SnapshotRecord_ExpirySweep struct {
+	ExpirySweep *ExpirySweep `protobuf:"bytes,97,opt,name=expiry_sweep,json=expirySweep,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -18595,6 +18698,8 @@ func (*SnapshotRecord_Awaited) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_AskedKeys) isSnapshotRecord_Record() {}
 
+func (*SnapshotRecord_ExpirySweep) isSnapshotRecord_Record() {}
+
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
 type Job struct {
@@ -18609,7 +18714,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18621,7 +18726,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18634,7 +18739,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Job) GetId() uint64 {
@@ -18678,7 +18783,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18690,7 +18795,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18703,7 +18808,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Floor) GetKey() string {
@@ -18738,7 +18843,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18750,7 +18855,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18763,7 +18868,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -18792,7 +18897,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[145]
+	mi := &file_fsm_pb_board_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18804,7 +18909,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[145]
+	mi := &file_fsm_pb_board_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18817,7 +18922,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{145}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -19761,7 +19866,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fkeep_done_ms\x18\r \x01(\x03R\n" +
 	"keepDoneMs\x12!\n" +
 	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\x12\x17\n" +
-	"\akeep_ms\x18\x0f \x01(\x03R\x06keepMs\"\xa1\a\n" +
+	"\akeep_ms\x18\x0f \x01(\x03R\x06keepMs\"\xb2\x01\n" +
+	"\vExpirySweep\x12\"\n" +
+	"\rbegan_wall_ms\x18\x01 \x01(\x03R\vbeganWallMs\x12\x1b\n" +
+	"\tbegan_rev\x18\x02 \x01(\x04R\bbeganRev\x12\x16\n" +
+	"\x06stayed\x18\x03 \x01(\x03R\x06stayed\x12\x1e\n" +
+	"\vdue_wall_ms\x18\x04 \x01(\x04R\tdueWallMs\x12\x18\n" +
+	"\aversion\x18\x05 \x01(\x04R\aversion\x12\x10\n" +
+	"\x03key\x18\x06 \x01(\tR\x03key\"\xa1\a\n" +
 	"\rBoardSettings\x12=\n" +
 	"\n" +
 	"namespaces\x18\x01 \x03(\v2\x1d.raftboard.board.v1.NamespaceR\n" +
@@ -20576,7 +20688,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xb1\x18\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xf7\x18\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -20643,7 +20755,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bjob_wait\x18Z \x01(\v2\x1b.raftboard.board.v1.JobWaitH\x00R\ajobWait\x127\n" +
 	"\aawaited\x18[ \x01(\v2\x1b.raftboard.board.v1.AwaitedH\x00R\aawaited\x12>\n" +
 	"\n" +
-	"asked_keys\x18_ \x01(\v2\x1d.raftboard.board.v1.AskedKeysH\x00R\taskedKeys\x12\x12\n" +
+	"asked_keys\x18_ \x01(\v2\x1d.raftboard.board.v1.AskedKeysH\x00R\taskedKeys\x12D\n" +
+	"\fexpiry_sweep\x18a \x01(\v2\x1f.raftboard.board.v1.ExpirySweepH\x00R\vexpirySweep\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -20739,7 +20852,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x16LOOP_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11LOOP_STATE_ACTIVE\x10\x01\x12\x17\n" +
 	"\x13LOOP_STATE_INACTIVE\x10\x02\x12\x14\n" +
-	"\x10LOOP_STATE_ENDED\x10\x03*\xa4\t\n" +
+	"\x10LOOP_STATE_ENDED\x10\x03*\xb5\t\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vKIND_APPEND\x10\x01\x12\f\n" +
@@ -20795,7 +20908,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x10KIND_TRIGGER_ADD\x106\x12\x17\n" +
 	"\x13KIND_TRIGGER_REMOVE\x107\x12\x0e\n" +
 	"\n" +
-	"KIND_ERASE\x108\x12\x11\n" +
+	"KIND_ERASE\x108\x12\x0f\n" +
+	"\vKIND_EXPIRE\x10:\x12\x11\n" +
 	"\rKIND_CONFLICT\x10@\x12\x10\n" +
 	"\fKIND_REFUSED\x10A\x12\x17\n" +
 	"\x13KIND_FENCE_REJECTED\x10B\x12\r\n" +
@@ -20926,7 +21040,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 19)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 146)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 147)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -21043,119 +21157,120 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*PhaseData)(nil),        // 112: raftboard.board.v1.PhaseData
 	(*PhaseConflict)(nil),    // 113: raftboard.board.v1.PhaseConflict
 	(*Namespace)(nil),        // 114: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 115: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 116: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 117: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 118: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 119: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 120: raftboard.board.v1.ReadPair
-	(*InputNotes)(nil),       // 121: raftboard.board.v1.InputNotes
-	(*Mark)(nil),             // 122: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 123: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 124: raftboard.board.v1.Lease
-	(*Rounds)(nil),           // 125: raftboard.board.v1.Rounds
-	(*Lineage)(nil),          // 126: raftboard.board.v1.Lineage
-	(*InputGaps)(nil),        // 127: raftboard.board.v1.InputGaps
-	(*PatternRuns)(nil),      // 128: raftboard.board.v1.PatternRuns
-	(*PatternRun)(nil),       // 129: raftboard.board.v1.PatternRun
-	(*Ancestry)(nil),         // 130: raftboard.board.v1.Ancestry
-	(*Ended)(nil),            // 131: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 132: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 133: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 134: raftboard.board.v1.Kept
-	(*Event)(nil),            // 135: raftboard.board.v1.Event
-	(*Node)(nil),             // 136: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 137: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 138: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 139: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 140: raftboard.board.v1.Usage
-	(*DaySeries)(nil),        // 141: raftboard.board.v1.DaySeries
-	(*Removed)(nil),          // 142: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 143: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 144: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 145: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 146: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 147: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 148: raftboard.board.v1.Result
-	(*Tally)(nil),            // 149: raftboard.board.v1.Tally
-	(*Need)(nil),             // 150: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 151: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 152: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 153: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 154: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 155: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 156: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 157: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 158: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 159: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 160: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 161: raftboard.board.v1.Job
-	(*Floor)(nil),            // 162: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 163: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 164: raftboard.board.v1.Wording
-	(*Report)(nil),           // 165: raftboard.board.v1.Report
-	(*Post)(nil),             // 166: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 167: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 168: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 169: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 170: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 171: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 172: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 173: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 174: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 175: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 176: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 177: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 178: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 179: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 180: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 181: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 182: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 183: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 184: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 185: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 186: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 187: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 188: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 189: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 190: raftboard.board.v1.AttachmentSweep
-	(*StoreSteps)(nil),       // 191: raftboard.board.v1.StoreSteps
-	(*AddCounts)(nil),        // 192: raftboard.board.v1.AddCounts
-	(*ScheduleDue)(nil),      // 193: raftboard.board.v1.ScheduleDue
-	(*WaitFor)(nil),          // 194: raftboard.board.v1.WaitFor
-	(*RepeatChildren)(nil),   // 195: raftboard.board.v1.RepeatChildren
-	(*LendBudget)(nil),       // 196: raftboard.board.v1.LendBudget
-	(*Erase)(nil),            // 197: raftboard.board.v1.Erase
-	(*Scrub)(nil),            // 198: raftboard.board.v1.Scrub
-	(*Process)(nil),          // 199: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 200: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 201: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 202: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 203: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 204: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 205: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 206: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 207: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 208: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 209: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 210: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 211: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 212: raftboard.board.v1.Watermark
-	(*File)(nil),             // 213: raftboard.board.v1.File
-	(*FileChange)(nil),       // 214: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 215: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 216: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 217: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 218: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 219: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 220: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 221: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 222: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 223: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 224: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 225: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 226: raftboard.board.v1.Awaited
-	(*AskedKeys)(nil),        // 227: raftboard.board.v1.AskedKeys
+	(*ExpirySweep)(nil),      // 115: raftboard.board.v1.ExpirySweep
+	(*BoardSettings)(nil),    // 116: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 117: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 118: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 119: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 120: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 121: raftboard.board.v1.ReadPair
+	(*InputNotes)(nil),       // 122: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 123: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 124: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 125: raftboard.board.v1.Lease
+	(*Rounds)(nil),           // 126: raftboard.board.v1.Rounds
+	(*Lineage)(nil),          // 127: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 128: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 129: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 130: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 131: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 132: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 133: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 134: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 135: raftboard.board.v1.Kept
+	(*Event)(nil),            // 136: raftboard.board.v1.Event
+	(*Node)(nil),             // 137: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 138: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 139: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 140: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 141: raftboard.board.v1.Usage
+	(*DaySeries)(nil),        // 142: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 143: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 144: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 145: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 146: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 147: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 148: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 149: raftboard.board.v1.Result
+	(*Tally)(nil),            // 150: raftboard.board.v1.Tally
+	(*Need)(nil),             // 151: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 152: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 153: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 154: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 155: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 156: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 157: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 158: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 159: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 160: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 161: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 162: raftboard.board.v1.Job
+	(*Floor)(nil),            // 163: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 164: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 165: raftboard.board.v1.Wording
+	(*Report)(nil),           // 166: raftboard.board.v1.Report
+	(*Post)(nil),             // 167: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 168: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 169: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 170: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 171: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 172: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 173: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 174: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 175: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 176: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 177: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 178: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 179: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 180: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 181: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 182: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 183: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 184: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 185: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 186: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 187: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 188: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 189: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 190: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 191: raftboard.board.v1.AttachmentSweep
+	(*StoreSteps)(nil),       // 192: raftboard.board.v1.StoreSteps
+	(*AddCounts)(nil),        // 193: raftboard.board.v1.AddCounts
+	(*ScheduleDue)(nil),      // 194: raftboard.board.v1.ScheduleDue
+	(*WaitFor)(nil),          // 195: raftboard.board.v1.WaitFor
+	(*RepeatChildren)(nil),   // 196: raftboard.board.v1.RepeatChildren
+	(*LendBudget)(nil),       // 197: raftboard.board.v1.LendBudget
+	(*Erase)(nil),            // 198: raftboard.board.v1.Erase
+	(*Scrub)(nil),            // 199: raftboard.board.v1.Scrub
+	(*Process)(nil),          // 200: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 201: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 202: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 203: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 204: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 205: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 206: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 207: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 208: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 209: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 210: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 211: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 212: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 213: raftboard.board.v1.Watermark
+	(*File)(nil),             // 214: raftboard.board.v1.File
+	(*FileChange)(nil),       // 215: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 216: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 217: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 218: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 219: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 220: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 221: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 222: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 223: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 224: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 225: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 226: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 227: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 228: raftboard.board.v1.AskedKeys
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -21164,7 +21279,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	23,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	19,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	24,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	165, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	166, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
 	25,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
 	26,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
 	27,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
@@ -21214,62 +21329,62 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	108, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
 	109, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
 	110, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	166, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	167, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	168, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	169, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	170, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	171, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	172, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	173, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	174, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	175, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	176, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	177, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	178, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	179, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	180, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	181, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	182, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	183, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	184, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	167, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	168, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	169, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	170, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	171, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	172, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	173, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	174, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	175, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	176, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	177, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	178, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	179, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	180, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	181, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	182, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	183, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	184, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	185, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	77,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	78,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	79,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	82,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
 	96,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
 	97,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	185, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	186, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	66,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
 	90,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
 	91,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	165, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	186, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	187, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	188, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	189, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	190, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	191, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	192, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
-	193, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
-	194, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
-	195, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
-	196, // 96: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
-	197, // 97: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
-	198, // 98: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
-	136, // 99: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	166, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	187, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	188, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	189, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	190, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	191, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	192, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	193, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
+	194, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
+	195, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
+	196, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
+	197, // 96: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
+	198, // 97: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
+	199, // 98: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
+	137, // 99: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	20,  // 100: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	115, // 101: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	115, // 102: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	199, // 103: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	116, // 101: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	116, // 102: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	200, // 103: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
 	44,  // 104: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
 	45,  // 105: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
 	45,  // 106: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	45,  // 107: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	200, // 108: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	201, // 108: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
 	45,  // 109: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	45,  // 110: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	200, // 111: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	201, // 111: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
 	52,  // 112: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
 	45,  // 113: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
 	48,  // 114: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
@@ -21280,32 +21395,32 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	64,  // 119: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	65,  // 120: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
 	106, // 121: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	166, // 122: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	174, // 123: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	175, // 124: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	176, // 125: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	177, // 126: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	178, // 127: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	179, // 128: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	186, // 129: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	187, // 130: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	167, // 122: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	175, // 123: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	176, // 124: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	177, // 125: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	178, // 126: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	179, // 127: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	180, // 128: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	187, // 129: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	188, // 130: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
 	51,  // 131: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	53,  // 132: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	57,  // 133: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	201, // 134: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	202, // 134: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
 	60,  // 135: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	200, // 136: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	202, // 137: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	201, // 136: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	203, // 137: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
 	67,  // 138: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
 	64,  // 139: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
 	65,  // 140: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
 	63,  // 141: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
 	60,  // 142: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	191, // 143: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	192, // 143: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
 	72,  // 144: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	73,  // 145: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
 	45,  // 146: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	200, // 147: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	201, // 147: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 148: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 149: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
 	16,  // 150: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
@@ -21314,10 +21429,10 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	75,  // 153: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
 	80,  // 154: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
 	80,  // 155: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	203, // 156: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	204, // 156: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
 	83,  // 157: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
 	85,  // 158: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	204, // 159: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	205, // 159: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
 	85,  // 160: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
 	83,  // 161: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
 	88,  // 162: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
@@ -21325,15 +21440,15 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	85,  // 164: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
 	87,  // 165: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
 	1,   // 166: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	205, // 167: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	206, // 167: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
 	1,   // 168: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
 	93,  // 169: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	205, // 170: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	206, // 171: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	206, // 170: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	207, // 171: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
 	94,  // 172: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
 	92,  // 173: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	200, // 174: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	126, // 175: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	201, // 174: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	127, // 175: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
 	45,  // 176: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	100, // 177: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
 	101, // 178: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
@@ -21346,33 +21461,33 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	102, // 185: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
 	4,   // 186: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
 	114, // 187: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	207, // 188: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	208, // 188: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
 	10,  // 189: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
 	45,  // 190: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	200, // 191: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 192: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	122, // 193: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	127, // 194: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	117, // 195: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	201, // 191: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	120, // 192: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	123, // 193: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	128, // 194: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	118, // 195: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
 	6,   // 196: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
 	5,   // 197: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
 	6,   // 198: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	123, // 199: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	124, // 199: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
 	89,  // 200: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	126, // 201: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	208, // 202: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	125, // 203: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	127, // 201: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	209, // 202: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	126, // 203: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
 	1,   // 204: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	127, // 205: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	128, // 205: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
 	17,  // 206: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	129, // 207: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	130, // 207: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
 	6,   // 208: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
 	8,   // 209: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	131, // 210: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	199, // 211: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	132, // 210: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	200, // 211: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
 	59,  // 212: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
 	60,  // 213: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	182, // 214: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	183, // 214: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
 	96,  // 215: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
 	11,  // 216: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
 	12,  // 217: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
@@ -21380,106 +21495,107 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	10,  // 219: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
 	6,   // 220: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
 	12,  // 221: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	137, // 222: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	136, // 223: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	138, // 222: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	137, // 223: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
 	20,  // 224: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
 	73,  // 225: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	141, // 226: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	144, // 227: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	143, // 228: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	142, // 226: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	145, // 227: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	144, // 228: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
 	18,  // 229: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
 	23,  // 230: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	123, // 231: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	149, // 232: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	124, // 231: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	150, // 232: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
 	11,  // 233: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
 	12,  // 234: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	164, // 235: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	123, // 236: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	147, // 237: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	131, // 238: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	151, // 239: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	148, // 240: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	165, // 235: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	124, // 236: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	148, // 237: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	132, // 238: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	152, // 239: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	149, // 240: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
 	13,  // 241: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	149, // 242: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	150, // 243: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	131, // 244: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	150, // 242: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	151, // 243: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	132, // 244: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
 	7,   // 245: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
 	89,  // 246: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
 	98,  // 247: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	200, // 248: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	122, // 249: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	121, // 250: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	209, // 251: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	201, // 248: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 249: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	122, // 250: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	210, // 251: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
 	76,  // 252: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
 	12,  // 253: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
 	8,   // 254: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	138, // 255: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	115, // 256: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	139, // 257: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	210, // 258: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	139, // 255: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	116, // 256: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	140, // 257: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	211, // 258: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
 	111, // 259: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
 	112, // 260: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
 	14,  // 261: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
 	15,  // 262: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	159, // 263: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	153, // 264: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	116, // 265: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	124, // 266: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	132, // 267: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	134, // 268: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	135, // 269: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	158, // 270: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	163, // 271: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	157, // 272: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	117, // 273: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	118, // 274: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	120, // 275: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	140, // 276: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	162, // 277: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	160, // 263: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	154, // 264: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	117, // 265: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	125, // 266: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	133, // 267: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	135, // 268: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	136, // 269: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	159, // 270: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	164, // 271: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	158, // 272: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	118, // 273: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	119, // 274: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	121, // 275: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	141, // 276: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	163, // 277: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
 	40,  // 278: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
 	111, // 279: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
 	112, // 280: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
 	113, // 281: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	156, // 282: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	155, // 283: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	157, // 282: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	156, // 283: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
 	111, // 284: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	154, // 285: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	133, // 286: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	211, // 287: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	212, // 288: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	213, // 289: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	214, // 290: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	215, // 291: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	216, // 292: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	161, // 293: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	116, // 294: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	142, // 295: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	155, // 285: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	134, // 286: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	212, // 287: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	213, // 288: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	214, // 289: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	215, // 290: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	216, // 291: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	217, // 292: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	162, // 293: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	117, // 294: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	143, // 295: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
 	84,  // 296: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	145, // 297: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	146, // 298: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	146, // 297: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	147, // 298: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
 	92,  // 299: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
 	95,  // 300: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	217, // 301: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	218, // 302: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	219, // 303: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	220, // 304: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	221, // 305: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	222, // 306: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	223, // 307: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	128, // 308: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	130, // 309: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	218, // 301: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	219, // 302: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	220, // 303: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	221, // 304: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	222, // 305: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	223, // 306: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	224, // 307: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	129, // 308: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	131, // 309: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
 	81,  // 310: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	224, // 311: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	225, // 312: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	226, // 313: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	227, // 314: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	23,  // 315: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	138, // 316: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	317, // [317:317] is the sub-list for method output_type
-	317, // [317:317] is the sub-list for method input_type
-	317, // [317:317] is the sub-list for extension type_name
-	317, // [317:317] is the sub-list for extension extendee
-	0,   // [0:317] is the sub-list for field type_name
+	225, // 311: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	226, // 312: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	227, // 313: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	228, // 314: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	115, // 315: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
+	23,  // 316: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	139, // 317: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	318, // [318:318] is the sub-list for method output_type
+	318, // [318:318] is the sub-list for method input_type
+	318, // [318:318] is the sub-list for extension type_name
+	318, // [318:318] is the sub-list for extension extendee
+	0,   // [0:318] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -21641,10 +21757,10 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[87].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[90].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[96].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[105].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[129].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[141].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[97].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[106].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[130].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[142].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -21697,6 +21813,7 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_JobWait)(nil),
 		(*SnapshotRecord_Awaited)(nil),
 		(*SnapshotRecord_AskedKeys)(nil),
+		(*SnapshotRecord_ExpirySweep)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -21704,7 +21821,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      19,
-			NumMessages:   146,
+			NumMessages:   147,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -56,6 +56,7 @@ type board struct {
 	authors  authors       // of those items
 	old      replacedOrder // versions of set-like keys and earlier states
 	named    replacedOrder // those versions that items name, which old leaves out
+	aging    replacedOrder // what expires by age, with the time at which it is due in place of a rev
 	citing   stringSet     // cited NUL citing: refs
 	shared   *stringSet    // the copy of citing that Views hold; nil: it has changed
 	idle     stringSet     // marks that nothing kept needs: see followMark
@@ -379,6 +380,7 @@ func (x *Txn) Stranded(schema *Schema) (first string, n int) {
 func (x *Txn) SetSettings(settings *boardpb.BoardSettings, schema *Schema) uint64 {
 	version := x.head.settingsVersion + 1
 	x.forgetUsage(schema)
+	x.restartSweep()
 	if x.KeepsIndexes(schema) {
 		x.b.swapSettings(settings, schema, version)
 	} else {

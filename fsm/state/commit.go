@@ -107,6 +107,7 @@ func (x *Txn) commitKey(at uint64, ch *stagedChange[*Key]) {
 	b.followVersions(ch.key, old, ch.v, x.LeaseBefore)
 	b.followCurrent(at, ch.key, old, ch.v)
 	b.followCites(old, ch.v)
+	b.followAgeOfKey(ch.key, old, ch.v)
 	if !wasLive || !isLive {
 		b.followTomb(ch.key, old, b.packedLease(ch.key))
 	}

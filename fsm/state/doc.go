@@ -28,6 +28,7 @@
 //   - Provenance records who cites and reads what: marks.go, readers.go.
 //   - Phases, messages, files and locks have their own records: phase.go, message.go, file.go, lock.go.
 //   - Limits, a board's cap and two budgets bound the state: limits.go, room.go, room_memory.go, room_disk.go.
+//   - Records expire by age: expiry_order.go, expiry_sweep.go.
 //   - Large work is spread over many log entries: job.go, followup.go.
 //   - Snapshots, restores and forks copy whole boards: export.go, load.go, restore.go, fork.go.
 //   - Feature levels decide what is stored: level.go.

@@ -230,6 +230,7 @@ func (x *Txn) commitSpared(at uint64) {
 // followSpared updates those indexes for one spared version. kept is false if the version has been dropped.
 func (b *board) followSpared(e *boardpb.Entry, kept bool) {
 	b.cite(e, kept)
+	b.followAgeOfSpared(e, kept)
 	if markTable.on(b).len() > 0 {
 		b.followMark(EntryRef(e))
 	}

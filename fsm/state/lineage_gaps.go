@@ -182,15 +182,25 @@ func (x *Txn) lostResult(l *boardpb.Lease) bool {
 
 // NoteLostResults runs before a key is deleted or purged. It counts the results under that key as gone, although their items stay.
 func (x *Txn) NoteLostResults(key string) {
-	if x.b.lineage.runs.patterns.empty() && (x.b.after.followed == 0 || handsOnAnyResult(x)) {
+	if !x.countsLostResults() {
 		return
 	}
 	x.AnyHeader(key, func(e *boardpb.Entry) bool {
-		l := x.Lease(e.ForClaim.GetKey())
-		if resultKey, version := splitRef(l.GetResultRef()); resultKey == key && version == e.Version {
-			x.countGone(l)
-			x.recheckFollowers(l.Key)
-		}
+		x.NoteLostResult(e)
 		return false // so that AnyHeader visits every version
 	})
+}
+
+func (x *Txn) countsLostResults() bool {
+	return !x.b.lineage.runs.patterns.empty() || x.b.after.followed > 0 && !handsOnAnyResult(x)
+}
+
+// NoteLostResult is NoteLostResults for one version.
+func (x *Txn) NoteLostResult(e *boardpb.Entry) {
+	l := x.Lease(e.ForClaim.GetKey())
+	resultKey, version := splitRef(l.GetResultRef())
+	if resultKey == e.Key && version == e.Version && x.countsLostResults() {
+		x.countGone(l)
+		x.recheckFollowers(l.Key)
+	}
 }

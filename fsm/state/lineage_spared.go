@@ -69,7 +69,18 @@ func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
 	if handsOnAnyResult(x) && !x.hasResultFiles(l) {
 		return false
 	}
-	// entries collects the keys and patterns under which a follower may wait for l.
+	const noUpload = 0
+	for _, entry := range x.entriesOfFollowers(l) {
+		if x.b.wants(entry, lineage.StatusRev(l)) && !x.s.isCrowded(x.b, entry, noUpload) {
+			x.spareFor(l, entry)
+			return true
+		}
+	}
+	return false
+}
+
+// entriesOfFollowers lists the keys and patterns under which a follower may wait for l.
+func (x *Txn) entriesOfFollowers(l *boardpb.Lease) []string {
 	entries := []string{l.Key}
 	// An item without a result stays only for a follower that names its key, which would otherwise take it for a lost input.
 	if isDone(l) && lineage.StandingOf(l) != lineage.Moot {
@@ -80,14 +91,7 @@ func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
 			}
 		}
 	}
-	const noUpload = 0
-	for _, entry := range entries {
-		if x.b.wants(entry, lineage.StatusRev(l)) && !x.s.isCrowded(x.b, entry, noUpload) {
-			x.spareFor(l, entry)
-			return true
-		}
-	}
-	return false
+	return entries
 }
 
 func (x *Txn) hasResultFiles(l *boardpb.Lease) bool {

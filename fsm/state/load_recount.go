@@ -51,6 +51,7 @@ func (b *board) recount() {
 		}
 		return true
 	})
+	b.recountAges()
 	b.recountKeysAndLeases()
 	phaseTable.on(b).scan(func(id string, r *Record[*phaseRecord]) bool {
 		followStates(b, stateOf{ofPhase, id}, nil, r.newest())

@@ -44,6 +44,11 @@ func MarkBytes(v *boardpb.Invalidation) uint64 {
 func (x *Txn) Cite(refs []string) { x.cited = append(x.cited, refs...) }
 
 func (x *Txn) commitMarks(at uint64) {
+	for _, ch := range markTable.staged(x).list {
+		old, _ := markTable.on(x.b).get(ch.key)
+		x.b.followAgeOfMark(old, false)
+		x.b.followAgeOfMark(ch.v, true)
+	}
 	commitPlain(x, at, markTable, (*encoder).invalidation)
 	for i := range markTable.staged(x).list {
 		x.b.followMark(markTable.staged(x).list[i].key)

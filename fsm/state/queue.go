@@ -103,6 +103,7 @@ func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 		}
 	}
 	b.followExpiry(space, l, sign)
+	b.followAgeOfItem(space, l, sign)
 }
 
 // followExpiry enters an item into the indexes from which retention removes finished items, or with sign -1 takes it out.

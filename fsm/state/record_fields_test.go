@@ -23,7 +23,7 @@ func TestNoPlaceLacksAStoredField(t *testing.T) {
 	t.Run("record_folded.go", foldingKeepsEveryField)
 	t.Run("level.go", level6StoresOnlyReleasedFields)
 	t.Run("decisions", func(t *testing.T) {
-		const decided = 1681
+		const decided = 1687
 		if got := countStoredFields(func(protoreflect.FieldDescriptor) bool { return false }); got != decided {
 			t.Errorf(`the stored fields have changed. Go through this list, and then set decided to %d:
 sound.go: a field with a valid range needs a check, which guards imports
@@ -121,6 +121,7 @@ func laterDigestsCoverEveryField(t *testing.T) {
 	hashesEveryField(t, (*encoder).groupTurn)
 	hashesEveryField(t, (*encoder).awaited)
 	hashesEveryField(t, (*encoder).askedKeys)
+	hashesEveryField(t, (*encoder).expirySweep)
 }
 
 func hashesEveryField[M proto.Message](t *testing.T, sum func(*encoder, string, M) Sum) {

@@ -228,7 +228,7 @@ func (s *State) folded(name string, records recordSource) (b *Board, taken folde
 // may be any. False: it means nothing here.
 func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 	switch v := r.Record.(type) {
-	case *boardpb.SnapshotRecord_NoteRate:
+	case *boardpb.SnapshotRecord_NoteRate, *boardpb.SnapshotRecord_ExpirySweep:
 		return false
 	case *boardpb.SnapshotRecord_Kept:
 		v.Kept.KeptTMs = min(v.Kept.KeptTMs, s.T())

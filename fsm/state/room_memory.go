@@ -117,7 +117,7 @@ func (s *State) priced(b *board) share {
 	records := messageTable.on(b).len() + markTable.on(b).len() + executionTable.on(b).len() + sparedTable.on(b).len() + b.after.followed
 	indexed := boardMemory + namespaceMemory*len(b.counts) + keyMemory*(entryTable.on(b).len()+floorTable.on(b).len()) +
 		leaseMemory*leaseTable.on(b).len() + historyMemory*(b.old.Len()+b.named.Len()) + b.surplus + recordMemory*records +
-		b.reviewBytes + b.bookkeepingMemory()
+		agingMemory*b.aging.Len() + b.reviewBytes + b.bookkeepingMemory()
 	p := share{disk: b.head.liveBytes, exempt: b.pricedExempt(), diskExempt: pastOverhead * uint64(b.leaseTotals.lastStates)}
 	p.memory = uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
 		s.liveMemory(s.knownLiveBytes(b)+b.changes.bytes+b.notes.bytes, b.head.large) + b.storeMemory()

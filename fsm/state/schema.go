@@ -14,6 +14,9 @@ type Schema struct {
 	wild   []*Space            // first segment with a "*"
 
 	retaining []*Space // those with keep_done or keep_done_ms
+
+	shortestKeepMs int64 // 0: no namespace has keep_ms
+	agesItems      bool  // a leased one has
 }
 
 // Space is one namespace: its declaration and where its owner stands.
@@ -64,6 +67,7 @@ func CompileSchema(list []*boardpb.Namespace) (*Schema, *boardpb.Result) {
 			}
 		}
 		s.spaces = append(s.spaces, space)
+		s.noteAging(space)
 		if space.retains() {
 			s.retaining = append(s.retaining, space)
 		}
@@ -124,6 +128,8 @@ func compileSpace(i int, ns *boardpb.Namespace) (*Space, *boardpb.Result) {
 		return bad("max_attempts", fmt.Sprintf("%s: only a leased namespace has attempts", p))
 	case ns.KeepDoneMs < 0 || ns.KeepDoneMs > MaxChangeAgeMs:
 		return bad("keep_done_ms", fmt.Sprintf("%d ms; give 0 to keep done items for ever, or at most %d", ns.KeepDoneMs, int64(MaxChangeAgeMs)))
+	case ns.KeepMs != 0 && (ns.KeepMs < MinKeepMs || ns.KeepMs > MaxChangeAgeMs):
+		return bad("keep_ms", fmt.Sprintf("%d ms; give from 1s to 3650d, such as 30d, or 0 to keep records for ever", ns.KeepMs))
 	case (space.retains() || ns.KeepResults) && ns.Mode != boardpb.Mode_MODE_LEASED:
 		return bad("keep_done", fmt.Sprintf("%s: only a leased namespace has done items", p))
 	case (ns.Unique || ns.OneLine) && ns.Mode != boardpb.Mode_MODE_APPEND:

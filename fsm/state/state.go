@@ -29,6 +29,7 @@ type State struct {
 	usedUpRates   *schedule  // and those of the last kind that hold claims back
 	digests       []digestAt // of the last entries, oldest first; Views share the array
 	budget        limits.Budget
+	sweeps        sweepSchedule
 	unsettled     map[string]bool // the boards that have follow-ups
 	owing         map[string]bool // the boards whose triggers have items to post
 	sparing       map[string]bool // those whose retention has spared items
@@ -82,6 +83,7 @@ func newState(g *garbage, m *meter, store values.Store) *State {
 		grants:      newGrants{byRecord: map[*packed]newGrant{}},
 		delays:      newSchedule(),
 		usedUpRates: newSchedule(),
+		sweeps:      sweepSchedule{byBoard: map[string]int64{}},
 		unsettled:   map[string]bool{},
 		logging:     map[string]int{},
 		owing:       map[string]bool{},
@@ -244,6 +246,7 @@ func (s *State) DropBoard(name string) {
 	delete(s.unsettled, name)
 	delete(s.owing, name)
 	delete(s.sparing, name)
+	s.sweeps.set(name, neverDue)
 	s.noteLogs(name, 0)
 	s.shown.Delete(name)
 }
@@ -251,6 +254,7 @@ func (s *State) DropBoard(name string) {
 func (s *State) touch(b *board) {
 	s.touched[b.name] = b
 	s.followRetention(b)
+	s.followSweep(b)
 	s.followStalls(b)
 	s.noteFollowUps(b)
 	s.noteOwedItems(b)

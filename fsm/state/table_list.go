@@ -59,4 +59,5 @@ var tables, tableByArm = listTables(
 	plain(jobWaitTable, "job_wait", idOfJobWait, (*encoder).jobWait, descriptor{commit: (*Txn).commitJobWaits, fork: (*forking).jobWaits}),
 	plain(awaitedTable, "awaited", idOfAwaited, (*encoder).awaited, descriptor{commit: (*Txn).commitAwaited, fork: (*forking).awaited}),
 	plain(askedTable, "asked_keys", idOfAskedKeys, (*encoder).askedKeys, descriptor{fork: (*forking).askedKeys}),
+	plain(sweepTable, "expiry_sweep", func(*boardpb.ExpirySweep) string { return sweepKey }, (*encoder).expirySweep, descriptor{}),
 )

@@ -20,6 +20,7 @@ type View struct {
 	digests       []digestAt // oldest first, by index
 	next          int64
 	rateDeadline  int64
+	sweepWallMs   int64
 	pending       bool
 	overdue       bool
 	unsettled     bool
@@ -59,7 +60,7 @@ func (s *State) Publish(last *View) *View {
 	}
 	clear(s.touched)
 	v.boards = s.shown.Copy()
-	v.overdue = s.AnyDue()
+	v.overdue, v.sweepWallMs = s.AnyDue() || s.BoardToSweep() != "", s.sweeps.earliest()
 	if d, ok := s.deadlines.Min(); ok {
 		v.next, v.pending = d.T, true
 	}

@@ -69,7 +69,7 @@ func (w Watched) Match(ev *boardpb.Event) string {
 		boardpb.Kind_KIND_PHASE_RESOLVE, boardpb.Kind_KIND_PHASE_ESCALATE: // but not who holds its lock
 		name, _ = PhaseOf(ev.Key)
 		ref = Ref{RefPhase, name, ev.Version}
-	case boardpb.Kind_KIND_PERSISTENT_CONFLICT:
+	case boardpb.Kind_KIND_PERSISTENT_CONFLICT, boardpb.Kind_KIND_EXPIRE:
 		return ""
 	case boardpb.Kind_KIND_ERASE:
 		if id, isPhase := PhaseOf(ev.Key); isPhase {

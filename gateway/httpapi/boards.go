@@ -43,7 +43,7 @@ func boardAdminRoutes() group {
 	}, shapes: shapes{
 		"Settings": limits + "keep_logs?:bool members?:[string] without?:[string] namespaces:[Namespace]",
 		"Namespace": `pattern mode writer? purpose? lease_ms?:int max_value_bytes?:int max_attempts?:int keep_done?:int keep_done_ms?:int
-			keep_results?:bool unique?:bool one_line?:bool counts?:Counts`,
+			keep_ms?:int keep_results?:bool unique?:bool one_line?:bool counts?:Counts`,
 		"BoardRow": "board rev:int keys:int bytes:int oldest_rev:int oldest_why? incarnation? implicit?:bool closed_rev?:int memory_bytes?:int",
 		"Room":     "board_bytes:int budget_bytes?:int item_bytes:int",
 		"DiskRoom": "disk_bytes:int memory_bytes:int large_value_bytes:int reference_bytes:int",

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/client"
 	"raftboard/client/jsonform"
 	boardpb "raftboard/fsm/pb"
@@ -16,6 +18,7 @@ type namespaceInput struct {
 	Mode    string `json:"mode" required:"true" enum:"append owned leased single shared once" doc:"shared for values, append for lists and leased for a queue."`
 	Writer  string `json:"writer" doc:"Who may write the keys, in a mode that has one writer."`
 	Purpose string `json:"purpose" doc:"What the keys are for."`
+	KeepMS  *int64 `json:"keep_ms" doc:"Remove records at this age, unless an unfinished item needs them. 0 is never. It also changes a namespace that exists."`
 }
 
 // addNamespace needs no Idempotency-Key, because a repeat finds the namespace and changes nothing.
@@ -30,15 +33,25 @@ func addNamespace(q *request, in *namespaceInput) (jsonform.Object, error) {
 			return nil, err
 		}
 		settings := jsonform.EffectiveSettings(got.GetHead().GetSettings())
-		if old := namespaceOf(settings, in.Pattern); old != nil {
-			if old.Mode != mode || old.Writer != in.Writer {
-				return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_EXISTS, Namespace: in.Pattern,
-					Message: fmt.Sprintf("the namespace %s exists with another mode or writer", in.Pattern),
-					Hint:    "GET /settings shows it, and PUT /settings changes it"})
-			}
+		ns := &boardpb.Namespace{Pattern: in.Pattern, Mode: mode, Writer: in.Writer, Purpose: in.Purpose}
+		settings.Namespaces = slices.Clone(settings.Namespaces)
+		old := namespaceOf(settings, in.Pattern)
+		switch {
+		case old == nil:
+			settings.Namespaces = append(settings.Namespaces, ns)
+		case old.Mode != mode || old.Writer != in.Writer:
+			return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_EXISTS, Namespace: in.Pattern,
+				Message: fmt.Sprintf("the namespace %s exists with another mode or writer", in.Pattern),
+				Hint:    "GET /settings shows it, and PUT /settings changes it"})
+		case in.KeepMS == nil || *in.KeepMS == old.KeepMs:
 			return append(answer, jsonform.Obj("added", false)...), nil
+		default:
+			ns = proto.CloneOf(old)
+			settings.Namespaces[slices.Index(settings.Namespaces, old)] = ns
 		}
-		settings.Namespaces = append(slices.Clone(settings.Namespaces), &boardpb.Namespace{Pattern: in.Pattern, Mode: mode, Writer: in.Writer, Purpose: in.Purpose})
+		if in.KeepMS != nil {
+			ns.KeepMs = *in.KeepMS
+		}
 		res, err := q.caller.Client.SetBoard(ctx, q.board.Name(), settings, max(1, got.GetHead().GetSettingsVersion())) // see getSettings
 		if res.GetOutcome() == boardpb.Outcome_OUTCOME_CONFLICT {
 			continue
@@ -46,7 +59,7 @@ func addNamespace(q *request, in *namespaceInput) (jsonform.Object, error) {
 		if _, err := written(res, err); err != nil {
 			return nil, err
 		}
-		answer.Add("added", true)
+		answer.Add("added", old == nil)
 		if removed := removedNamespaces(ctx, q.board, settings); len(removed) > 0 {
 			answer.Add("removed", removed)
 		}

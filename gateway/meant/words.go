@@ -55,7 +55,7 @@ const UploadSteps = "to attach a file, send it with curl -T FILE to /v1/boards/N
 	`and put the member attachment of its answer into POST /items, as in {"to":"QUEUE","value":"TEXT","attachments":[ATTACHMENT]}`
 
 const (
-	noExpiry   = "keys do not expire; a lock does, and the setting keep_done_ms removes finished items"
+	noExpiry   = "keys do not expire by a time of their own; the setting keep_ms of a namespace removes all its records at an age"
 	allChanges = "watch --from 1 --no-follow prints the changes of the whole board with their times, by which nothing filters"
 	fileWays   = "raftboard set KEY --attach FILE stores any file, get KEY --download DIR fetches it, and post takes --attach too; " +
 		"raftboard files create /shared_memory/NAME --file FILE shares a text that agents edit"

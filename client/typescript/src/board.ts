@@ -723,11 +723,22 @@ export class Board {
     return this.#send<api.TriggerChange>("POST", `triggers/${name}/${verb}`, options);
   }
 
-  /** Lets the board take the keys of a pattern, which needs the role operator. "shared" is for set, and "leased" for a queue. */
-  async addNamespace(pattern: string, mode: "shared" | "append" | "leased" | "owned", options: Abortable = {}): Promise<void> {
+  /**
+   * Lets the board take the keys of a pattern, which needs the role operator. "shared" is for set, and "leased" for a queue.
+   * Records expire after `keepMs`, unless an unfinished item needs them, and 0 keeps them for ever.
+   * `keepMs` also changes a namespace that exists, and applies to the records that it has.
+   */
+  async addNamespace(
+    pattern: string,
+    mode: "shared" | "append" | "leased" | "owned",
+    options: Abortable & { keepMs?: number } = {},
+  ): Promise<void> {
     for (const argument of [pattern, mode]) checkText(argument, 'addNamespace("notes/**", "shared")');
     refuseUnknownOptions("addNamespace", options);
-    await this.#send("POST", "namespaces", { body: { pattern, mode }, signal: options.signal });
+    const { keepMs, signal } = options;
+    // JSON turns NaN into null, with which the records would stay for ever.
+    if (keepMs !== undefined && !Number.isInteger(keepMs)) throw new TypeError(`keepMs is ${keepMs}: give whole milliseconds`);
+    await this.#send("POST", "namespaces", { body: { pattern, mode, keep_ms: keepMs }, signal });
   }
 
   /** Returns the board's namespaces and rules, for the prompt of a model that has `tools`. */

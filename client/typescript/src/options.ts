@@ -21,7 +21,7 @@ const OPTIONS = {
   watch: ["kinds", "to", "afterRev", "cursor", "values", "timeoutMs", "signal"],
   delete: ["ifVersion", "lease", "signal", "idempotencyKey"],
   deleteAll: ["signal"],
-  addNamespace: ["signal"],
+  addNamespace: ["keepMs", "signal"],
   upload: ["hidden", "signal"],
   download: ["signal"],
   set: ["ifVersion", ...WRITE],

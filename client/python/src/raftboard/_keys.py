@@ -28,7 +28,7 @@ from ._errors import (
 )
 from ._holding import send_txn
 from ._patterns import may_overlap, warn_of_keys_below, warn_of_nested_keys
-from ._records import Entry, Object, Result, encode
+from ._records import Entry, Object, Result, encode, millis
 from ._request import Request, get, post
 from ._transfer import Progress
 from ._variables import Variable
@@ -180,13 +180,18 @@ class KeyCalls(Client):
         *,
         writer: str | None = None,
         purpose: str | None = None,
+        keep: float | None = None,
     ) -> None:
         """Declare keys, such as "emails/**". This takes the role operator, and a repeat changes nothing.
 
         The mode is "shared" for `set`, "append" for `append`, and "leased" for a queue.
         `writer` names who may write under "single" and "once", or post under "leased". Agents are shown the `purpose`.
+        Records expire after `keep` seconds, unless an unfinished item needs them, and 0 keeps them for ever.
+        `keep` also changes a namespace that exists, and applies to the records that it has.
         """
-        answer = await self._send(post("namespaces", pattern=pattern, mode=mode, writer=writer, purpose=purpose))
+        answer = await self._send(
+            post("namespaces", pattern=pattern, mode=mode, writer=writer, purpose=purpose, keep_ms=millis(keep))
+        )
         if removed := answer.get("removed"):
             log.warning("%s has replaced the default namespaces that it overlaps: %s", pattern, ", ".join(removed))
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -228,7 +229,11 @@ func attachmentsLine(ctx context.Context, b *client.Board, s *boardpb.BoardSetti
 }
 
 func namespaceTable(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts) *render.Table {
-	t := &render.Table{Columns: render.Cols("NAMESPACE", "MODE", "WRITER", "LEASE", "+MAX VALUE", "ENTRIES", "PURPOSE")}
+	keepColumn := "+KEEP" // only in wide output, unless records expire
+	if slices.ContainsFunc(s.GetNamespaces(), func(ns *boardpb.Namespace) bool { return ns.GetKeepMs() > 0 }) {
+		keepColumn = "KEEP"
+	}
+	t := &render.Table{Columns: render.Cols("NAMESPACE", "MODE", "WRITER", "LEASE", keepColumn, "+MAX VALUE", "ENTRIES", "PURPOSE")}
 	for _, ns := range s.GetNamespaces() {
 		lease := ""
 		if ns.GetMode() == boardpb.Mode_MODE_LEASED {
@@ -237,11 +242,15 @@ func namespaceTable(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts)
 				lease = render.Duration(ns.GetLeaseMs())
 			}
 		}
+		keep := ""
+		if ns.GetKeepMs() > 0 {
+			keep = render.Duration(ns.GetKeepMs())
+		}
 		entries := "" // unknown to a token that does not reach the whole namespace
 		if c := jsonform.CountsOf(counts, ns.GetPattern()); c != nil {
 			entries = cli.Num(c.Entries)
 		}
-		t.Row(ns.GetPattern(), jsonform.ModeWord(ns.GetMode()), ns.GetWriter(), lease, render.Bytes(cmp.Or(ns.GetMaxValueBytes(),
+		t.Row(ns.GetPattern(), jsonform.ModeWord(ns.GetMode()), ns.GetWriter(), lease, keep, render.Bytes(cmp.Or(ns.GetMaxValueBytes(),
 			s.GetMaxValueBytes())), entries, ns.GetPurpose())
 	}
 	return t
@@ -304,6 +313,8 @@ func (a *app) boardSettingsCommand() *cobra.Command {
 default. The board's limits are ` + settingNames() + `.
 
   PATTERN:mode=MODE   add a namespace: append, owned, leased, single, shared or once
+  PATTERN:keep_ms=AGE remove its versions and finished items at this age, also those that are there
+                      already; what an unfinished item needs stays
   PATTERN:NAME=VALUE  set its writer, purpose or max_value_bytes, or one of the next five
   keep_done           keep only this many finished items, with their results
   keep_done_ms        remove finished items, with their results, after this long
@@ -318,6 +329,7 @@ Without a PATTERN, those five change every leased namespace that exists now.`,
 		Example: `raftboard board settings
 raftboard board settings 'config/*:mode=shared' max_value_bytes=1MiB
 raftboard board settings 'jobs/**:mode=leased' 'jobs/**:max_attempts=5' 'jobs/**:keep_done_ms=7d'
+raftboard board settings 'findings/**:keep_ms=30d'
 raftboard board settings --remove 'jobs/**'`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {

@@ -32,6 +32,7 @@ func namespaceSettings() []namespaceSetting {
 		{"keep_results", false, 1, func(s *ns) uint64 { return jsonform.FlagNumber(s.KeepResults) }, func(s *ns, n uint64) { s.KeepResults = n == 1 }},
 		{"max_attempts", false, math.MaxUint32, func(s *ns) uint64 { return uint64(s.MaxAttempts) }, func(s *ns, n uint64) { s.MaxAttempts = uint32(n) }},
 		{"lease_ms", false, math.MaxInt64, func(s *ns) uint64 { return uint64(s.LeaseMs) }, func(s *ns, n uint64) { s.LeaseMs = int64(n) }},
+		{"keep_ms", true, math.MaxInt64, func(s *ns) uint64 { return uint64(s.KeepMs) }, func(s *ns, n uint64) { s.KeepMs = int64(n) }},
 		{"max_value_bytes", true, math.MaxUint64, func(s *ns) uint64 { return s.MaxValueBytes }, func(s *ns, n uint64) { s.MaxValueBytes = n }},
 	}
 }
@@ -45,6 +46,10 @@ func changeNamespaces(con *cli.Console, s *boardpb.BoardSettings, target string,
 	}
 	all := namespaceSettings()
 	i := slices.IndexFunc(all, func(q namespaceSetting) bool { return q.name == name })
+	if name == "keep_ms" && !hasPattern { // it deletes data, so the user has to say which
+		return true, exitcode.Usagef(hint.Local.Reword("give a pattern, such as 'findings/**:keep_ms=30d', or '**:keep_ms=30d' for all keys"),
+			"keep_ms is a setting of namespaces")
+	}
 	if i < 0 || all[i].anyMode && !hasPattern { // without a pattern, max_value_bytes is the board's limit
 		return false, nil
 	}

@@ -5,9 +5,16 @@ import { RecordCard } from "../board/record.js";
 import { isSchedule, scheduleCard } from "../board/schedules.js";
 import { Topics } from "../board/topics.js";
 import { triggerCard, waitingNotice } from "../board/triggers.js";
+import { exactDuration } from "../format.js";
 import { useChanges, useLive, useSession } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { card, empty, filters, html, show } from "../widgets.js";
+
+/** Says which records go by themselves, so that nobody takes that for a loss. @param {Namespace[]} namespaces */
+function expiryNote(namespaces) {
+  const ages = namespaces.flatMap(({ pattern, keep_ms }) => (keep_ms ? [`${pattern} after ${exactDuration(keep_ms)}`] : []));
+  return ages.length > 0 && html`<p><small>Records expire unless an unfinished item needs them: ${ages.join(", ")}.</small></p>`;
+}
 
 export function Board() {
   const session = useSession();
@@ -42,6 +49,7 @@ export function Board() {
         ${params.text ? h(HitList, {}) : topics}
         ${params.ref && h(RecordCard, { key: params.ref, name: params.ref, spaces, invalidations })}
       </div>
+      ${expiryNote(namespaces)}
       ${
         hasTriggers &&
         show(listed, ({ triggers }) => [
