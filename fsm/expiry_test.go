@@ -169,7 +169,7 @@ func TestRandomWritesExpireAlikeAfterASnapshotAndLeaveNothing(t *testing.T) {
 		}
 		r.must(`op cancel_items {items {pattern: "jobs/*"}}`)
 		r.must(`op cancel_items {items {pattern: "slow/*"}}`)
-		r.now += hourMs // the leases of keys that were never posted run out
+		r.now += hourMs               // the leases of keys that were never posted run out
 		r.must("purge jobs/* parked") // those that were claimed by name, which no cancel takes
 		r.must("purge slow/* parked")
 		r.idle(3 * hourMs)

@@ -416,6 +416,7 @@ export type Erased = {
   citing: string[];
   more_citing: number;
   boards: string[];
+  below: string[];
   replayed?: boolean;
   scrub?: Scrub;
   scrub_point?: number;
@@ -1014,6 +1015,7 @@ export type Namespace = {
   counts?: Counts;
   keep_done?: number;
   keep_done_ms?: number;
+  keep_ms?: number;
   keep_results?: boolean;
   lease_ms?: number;
   max_attempts?: number;
