@@ -119,7 +119,8 @@ func (s sweeper) expireHistory(key string) (stays bool) {
 			stays = isNeeded || spared || x.HasSpared(key) || s.expireKey(key)
 			break
 		}
-		isEntry := k.Items(space).Len() == k.History().Len()
+		items := k.Items(space)
+		isEntry := items.Find(e.Version+1) > 0
 		if isNeeded && (isEntry || k.HasAppended()) { // a job reads all that it has appended, so that cannot leave the history
 			stays = true
 			break

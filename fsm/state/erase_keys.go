@@ -45,12 +45,8 @@ func (x *Txn) ShortenForErasure(key string) (freed uint64, isShort bool) {
 	for range most {
 		x.dropOldest(key, next)
 	}
-	// A node that loads this history takes it for a list only if an appended version is left, and all nodes must agree.
-	isAppended := func(p *packed) bool { return p.Appended && p.Version > next.deleted() }
-	if slices.ContainsFunc(k.versions[:most], isAppended) && !slices.ContainsFunc(next.versions, isAppended) {
-		marks := *next.marks
-		marks.appended, marks.base = false, 0
-		next.marks = &marks
+	if slices.ContainsFunc(k.versions[:most], func(p *packed) bool { return p.Appended }) {
+		next.recheckAppended()
 	}
 	entryTable.put(x, key, next, false)
 	return before - x.head.liveBytes, false

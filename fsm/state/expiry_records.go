@@ -34,9 +34,8 @@ func (x *Txn) ExpireOldest(e *boardpb.Entry, isNeeded bool) {
 		x.head.removeVersion(k.versions[0])
 		k.dropOldest()
 	}
-	// A node that loads a snapshot knows of appends only from the versions that are left, and all nodes must agree.
-	if e.Appended && !slices.ContainsFunc(k.versions, func(p *packed) bool { return p.Appended }) {
-		k.marks = &keyMarks{deleted: k.deleted()}
+	if e.Appended {
+		k.recheckAppended()
 	}
 	entryTable.put(x, e.Key, k, false)
 }

@@ -87,6 +87,17 @@ func (k *Key) dropOldest() {
 	clear(k.first[:])
 }
 
+// recheckAppended runs after an appended version was given up. A node that loads a history takes it for a list only if such a
+// version is left, and all nodes must agree. Nobody else may have the Key yet.
+func (k *Key) recheckAppended() {
+	isAppended := func(p *packed) bool { return p.Appended && p.Version > k.deleted() }
+	if k.HasAppended() && !slices.ContainsFunc(k.versions, isAppended) {
+		marks := *k.marks
+		marks.appended, marks.base = false, 0
+		k.marks = &marks
+	}
+}
+
 // putKey makes a Key from newKey the newest of its record.
 func (b *board) putKey(at uint64, key string, k *Key) {
 	k.link.stamp, k.link.value = at, k
