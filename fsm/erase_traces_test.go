@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -204,5 +205,37 @@ func TestErasingTracesTakesWorkThatFollowsTheRecords(t *testing.T) {
 	}
 	if small, large := allocations(500), allocations(5000); large > 1.5*small {
 		t.Errorf("a step allocates %.0f times on a small board, and %.0f times on one of ten times the size", small, large)
+	}
+}
+
+// BenchmarkEraseTraces erases the traces of 1,000 records in steps of 125, on boards of two sizes that keep all their events. The
+// first erasure on a board also builds the index.
+func BenchmarkEraseTraces(b *testing.B) {
+	for _, records := range []int{25_000, 250_000} {
+		b.Run(fmt.Sprint(records), func(b *testing.B) {
+			r := newRoomyQueue(b)
+			r.must(`op cluster_set {memory_budget_bytes: %d}`, 1<<32)
+			r.must("board.set default changes=%d max_board=%d facts/** append", records, 1<<30)
+			var commands []*boardpb.Command
+			for i := range records {
+				add := &boardpb.Append{Key: fmt.Sprint("facts/", i), Value: []byte("1")}
+				commands = append(commands, on("w1", "", 0, &boardpb.Command{CallId: "call", Op: &boardpb.Command_Append{Append: add}}))
+			}
+			for part := range slices.Chunk(commands, 1000) {
+				r.fsm.Apply(r.entry(part...))
+			}
+			for round, unit := range []string{"first-cpu-ms", "second-cpu-ms"} {
+				var keys []string
+				for i := range 1000 {
+					keys = append(keys, fmt.Sprint("facts/", i*records/1000+round))
+				}
+				runtime.GC()
+				used := processorTime(b)
+				for step := range slices.Chunk(keys, 125) {
+					r.eraseTraces(step...)
+				}
+				b.ReportMetric(float64(processorTime(b)-used)/1e6, unit)
+			}
+		})
 	}
 }

@@ -425,9 +425,24 @@ func (s *script) entry(cmd *boardpb.Command) *raft.Log {
 	return &raft.Log{Index: index, Term: s.term, Type: raft.LogCommand, Data: data}
 }
 
+// answerIfStripped is what a copy of the machine answers if the leader strips the command, or nil if it would not.
+func (s *script) answerIfStripped(cmd *boardpb.Command) *boardpb.Result {
+	if Check(cmd) != nil {
+		return nil
+	}
+	if stripped := board.Strip(s.main.View(), cmd); stripped != cmd {
+		return restored(s.main).Apply(s.entry(stripped)).(*Applied).Results[0]
+	}
+	return nil
+}
+
 func (s *script) apply(cmd *boardpb.Command) *boardpb.Result {
+	stripped := s.answerIfStripped(cmd)
 	l := s.entry(cmd)
 	r := s.main.Apply(l).(*Applied).Results[0]
+	if stripped != nil && !proto.Equal(stripped, r) {
+		panic(fmt.Sprintf("%v is answered %v, but stripped by the leader %v", cmd, r, stripped))
+	}
 	s.log, s.answers = append(s.log, l), append(s.answers, r)
 	s.digests = append(s.digests, s.main.View().Digest())
 	return r

@@ -105,6 +105,7 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 	if rider != nil {
 		m.report(c, attempts.RiderOf(m.state, c, rider))
 	}
+	board.EraseOrphans(m.state, c)
 	m.introduce(c, r)
 	return r
 }
@@ -257,7 +258,7 @@ func commitServed(x *state.Txn) {
 // onBoard runs a command of a board through the checks of SPEC F-20.
 func (m *machine) onBoard(c *boardpb.Command) *boardpb.Result {
 	s := m.state
-	if r := board.MayAct(s.Cluster(), c); r != nil {
+	if r := cmp.Or(board.MayAct(s.Cluster(), c), board.StrippedForAnother(s, c)); r != nil {
 		return r
 	}
 	if s.Paused(c.Board) {
@@ -311,6 +312,10 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		}
 		board.LeaveClosedUnchanged(x)
 		m.commit(x, nil)
+		return r
+	}
+	if r := board.StrippedAsRepeat(c); r != nil {
+		x.Discard()
 		return r
 	}
 	if !c.Hooked.GetLast() {
@@ -394,7 +399,7 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	}
 	// These stages change nothing, and the first one that objects gives the answer.
 	if r = cmp.Or(board.Offered(x), board.Permit(c), board.Open(x), board.Outdated(x)); r == nil {
-		r = board.Hooked(c, dispatch(x, c))
+		r = board.Hooked(c, board.Stripped(c, dispatch(x, c)))
 	}
 	return m.conclude(x, c, r, false)
 }

@@ -150,13 +150,13 @@ func (k *ticker) proposeIfDue(n *Node) {
 		return
 	}
 	sum := v.Digest()
-	data, err := encodeCommand(&n.encoded, &boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Tick{
+	p := newProposal(context.Background(), nil)
+	err := n.encode(p, &boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Tick{
 		Tick: &boardpb.Tick{CheckIndex: v.Applied(), CheckDigest: sum[:], FinishJob: v.PreparedJob()}}})
 	if err != nil {
 		n.log.Error("a tick cannot be encoded", "error", err)
 		return
 	}
-	p := newProposal(context.Background(), data)
 	if n.queue.push(p, true) == nil {
 		n.queue.poke()
 		k.answer, k.at, k.writes, k.before = p.answer, now, writes, records

@@ -90,11 +90,10 @@ func (n *Node) Enqueue(cmd *boardpb.Command, deadline time.Time, asker Asker) (E
 	if r, err := n.refuses(cmd); r != nil || err != nil {
 		return Enqueued{}, r, err
 	}
-	data, err := encodeCommand(&n.encoded, cmd)
-	if err != nil {
-		return Enqueued{}, nil, &NotDone{Why: "the command cannot be encoded: " + err.Error(), Cause: err}
+	p := &proposal{deadline: deadline, asker: asker}
+	if err := n.encode(p, cmd); err != nil {
+		return Enqueued{}, nil, err
 	}
-	p := &proposal{data: data, steps: len(cmd.GetWorkBatch().GetSteps()), deadline: deadline, asker: asker}
 	if err := n.queue.push(p, false); err != nil {
 		return Enqueued{}, nil, err
 	}
@@ -151,12 +150,11 @@ func (n *Node) notLeading() *NotDone {
 
 // submit queues a command and waits for its answer.
 func (n *Node) submit(ctx context.Context, cmd *boardpb.Command, ahead bool) (*boardpb.Result, error) {
-	data, err := encodeCommand(&n.encoded, cmd)
-	if err != nil {
-		return nil, &NotDone{Why: "the command cannot be encoded: " + err.Error(), Cause: err}
+	p := newProposal(ctx, nil)
+	p.raisesLevel = cmd.GetLevel() != nil
+	if err := n.encode(p, cmd); err != nil {
+		return nil, err
 	}
-	p := newProposal(ctx, data)
-	p.raisesLevel, p.steps = cmd.GetLevel() != nil, len(cmd.GetWorkBatch().GetSteps())
 	if err := n.queue.push(p, ahead); err != nil {
 		return nil, err
 	}
@@ -166,7 +164,7 @@ func (n *Node) submit(ctx context.Context, cmd *boardpb.Command, ahead bool) (*b
 		return a.result, a.err
 	case <-ctx.Done():
 	}
-	err = n.giveUp(p, ctx.Err())
+	err := n.giveUp(p, ctx.Err())
 	select {
 	case a := <-p.answer: // it was answered at the same moment
 		return a.result, a.err
@@ -223,6 +221,7 @@ type proposer struct {
 	movedAt     time.Time // when an entry last ended, or left alone
 	leadDue     *lead     // asked for and not sent yet
 	leading     bool      // a Lead is on its way
+	erasing     bool      // so is an entry that moves the scrub point
 
 	round time.Duration // from the offer of an entry to its answer, of the last one
 
@@ -272,6 +271,7 @@ func (p *proposer) turn() bool {
 	p.mu.Lock()
 	crowded := p.inFlight >= maxInFlight+moreInFlight(trip) || p.flyingBytes >= flyingBytesFor(p.round, trip)
 	due, leading, inFlight, round := p.leadDue, p.leading, p.inFlight, p.round
+	mustWait := leading || crowded || p.erasing
 	p.leadDue = nil
 	p.leading = leading || due != nil
 	p.mu.Unlock()
@@ -279,7 +279,7 @@ func (p *proposer) turn() bool {
 	case due != nil:
 		p.sendLead(*due)
 		return true
-	case leading || crowded || n.queue.empty():
+	case mustWait || n.queue.empty():
 		return false
 	}
 	term, ok := n.readyTerm()
@@ -314,6 +314,11 @@ func (p *proposer) turn() bool {
 // again, with another stamp.
 func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 	n := p.n
+	if err := n.stripAgain(batch); err != nil {
+		n.deliver(batch, nil, err)
+		return
+	}
+	erases := slices.ContainsFunc(batch, func(b *proposal) bool { return b.movesScrubPoint })
 	commands := make([][]byte, len(batch))
 	offer, format := maxEnqueue, uint32(fsm.Format)
 	for i, b := range batch {
@@ -346,6 +351,7 @@ func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 	id := p.offered
 	p.offered = 0
 	p.mu.Lock()
+	p.erasing = erases
 	p.inFlight++
 	p.flyingBytes += len(data)
 	alone := p.inFlight == 1
@@ -375,6 +381,7 @@ func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 		}
 		p.awaited.Add(-1)
 		p.mu.Lock()
+		p.erasing = p.erasing && !erases
 		p.inFlight--
 		p.flyingBytes -= len(data)
 		p.round, p.movedAt = time.Since(began), time.Now()

@@ -29,6 +29,9 @@ type proposal struct {
 	state    proposalState
 
 	raisesLevel bool // its entry needs fsm.LevelFormat
+
+	movesScrubPoint bool
+	scrubIndex      uint64 // the scrub point of the view by which it was stripped
 }
 
 // size is what the command counts against the bounds. Short steps count more than their bytes, because an entry full of

@@ -280,6 +280,11 @@ func checkPartial(x *state.Txn, ref *boardpb.LeaseRef) *boardpb.Result {
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_HOLDER, Key: ref.Key, YourGeneration: ref.Generation,
 			Generation: l.Generation, Holder: owner}
 	}
+	// The attempt was at an earlier item under this key, which may have been erased.
+	if !mayHaveMadeAttempt(l, ref.Generation) && !takesWorkOfEarlierItems(x) {
+		_, r := fence(x, ref.Key, ref.Generation)
+		return r
+	}
 	return nil
 }
 

@@ -320,6 +320,8 @@ func Keeps(c *boardpb.Command, r *boardpb.Result) bool {
 	case boardpb.Code_CODE_EXPIRED_REQUEST, boardpb.Code_CODE_REQUEST_ID_REUSED, boardpb.Code_CODE_LOOP_ENDED,
 		boardpb.Code_CODE_LIMIT_IN_FLIGHT, boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS, boardpb.Code_CODE_RESET, boardpb.Code_CODE_STOPPING:
 		return false
+	case boardpb.Code_CODE_UNAVAILABLE:
+		return r.Field != fieldStripped
 	}
 	return true
 }

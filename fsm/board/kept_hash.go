@@ -2,6 +2,7 @@ package board
 
 import (
 	"bytes"
+	"cmp"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -14,6 +15,9 @@ import (
 func appendHash(b []byte, x *state.Txn, hash [16]byte) []byte {
 	if hashesLackSubject(x) {
 		return append(b, hash[:]...)
+	}
+	if x.Command().Stripped != nil { // a retry may be stripped of more, so the hash is stored as cleared
+		hash = [16]byte{}
 	}
 	return appendHashOf(b, x.Command(), hash)
 }
@@ -53,6 +57,11 @@ func withKeys(s state.Subject, op *descriptor, message any) state.Subject {
 			s = withKeys(s, op, o)
 		}
 		return s
+	case *boardpb.WorkBatch:
+		for _, step := range o.GetSteps() {
+			s = s.With(cmp.Or(step.GetComplete().GetKey(), step.GetStoreSteps().GetKey(), step.GetFail().GetKey(), step.GetRelease().GetKey()))
+		}
+		return s.With("") // results may go to other keys
 	}
 	if op.has(namesFile) { // an erasure knows a file by its id, and not by its path
 		return s.With(op.key(message)).With("")
@@ -60,22 +69,31 @@ func withKeys(s state.Subject, op *descriptor, message any) state.Subject {
 	return s.With(op.key(message))
 }
 
-// hasSameBody tells whether the Txn's command, whose body has this hash, is the one that k answered.
+// hasSameBody tells whether the Txn's command, whose body has this hash, is the one that k answered. It also tries the
+// SHA-256 of a long body, which an answer that was kept before a rise of the level may have.
 func hasSameBody(x *state.Txn, k *boardpb.Kept, hash [16]byte) bool {
-	body, subject := k.BodyHash, []byte(nil)
-	if !hashesLackSubject(x) {
-		if body, subject = state.SplitKeptHash(k.BodyHash); !hasSubject(x.Command(), subject) {
-			return false
+	c := x.Command()
+	if hashesLackSubject(x) {
+		if !bytes.Equal(k.BodyHash, hash[:]) && !hashesAllBodiesAlike(x) {
+			hash = x.HashOf(c)
 		}
-		if state.IsCleared(k.BodyHash) {
-			return true
-		}
+		return bytes.Equal(k.BodyHash, hash[:])
 	}
-	matches := func(hash [16]byte) bool {
-		return bytes.Equal(body, hash[:]) || subject != nil && bytes.HasPrefix(hash[:], body)
+	switch _, subject := state.SplitKeptHash(k.BodyHash); {
+	case !hasSubject(c, subject):
+		return false
+	case state.IsCleared(k.BodyHash):
+		return true
+	case c.Stripped != nil:
+		return !c.Stripped.OtherBody
 	}
-	// An answer that was kept before a rise of the level may have the SHA-256 of a long body.
-	return matches(hash) || !hashesAllBodiesAlike(x) && matches(x.HashOf(x.Command()))
+	return hasHash(k, hash) || hasHash(k, x.HashOf(c))
+}
+
+// hasHash tells whether a result, whose hash is not cleared, answered a body with this hash.
+func hasHash(k *boardpb.Kept, hash [16]byte) bool {
+	body, subject := state.SplitKeptHash(k.BodyHash)
+	return bytes.Equal(body, hash[:]) || subject != nil && bytes.HasPrefix(hash[:], body)
 }
 
 // hasSubject tells whether a command has the operation and the keys of a kept hash. An old hash has neither, and so fits all.

@@ -17,6 +17,9 @@ type leveled interface{ AtLevel(level uint32) bool }
 
 // Rules that ended with level 7.
 
+// takesWorkOfEarlierItems tells whether a key that is posted anew takes late partial work from attempts at the item before.
+func takesWorkOfEarlierItems(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
+
 // hashesLackSubject tells whether a remembered result has only a hash of its command's body, which is never cleared.
 func hashesLackSubject(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 

@@ -197,6 +197,9 @@ func RequiredLevel(c *boardpb.Command) uint32 {
 	if attemptinfo.AnyRisingCount(c.GetWithReport()) {
 		level = state.Level6
 	}
+	if c.GetStripped() != nil {
+		level = state.Level7
+	}
 	eachOperation(c, func(op *descriptor, o any) {
 		level = max(level, op.level)
 		if op.usesLevel2(o) {

@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -43,6 +44,7 @@ func Txn(x *state.Txn, o *boardpb.Txn, more func(x *state.Txn, op *boardpb.TxnOp
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 	values := 0
+	var doubtful *boardpb.Result // the first refusal that the lease of a later operation may have to replace
 	for i, op := range o.Ops {
 		r := more(x, op)
 		if r == nil {
@@ -52,6 +54,10 @@ func Txn(x *state.Txn, o *boardpb.Txn, more func(x *state.Txn, op *boardpb.TxnOp
 		if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 			n := uint32(i)
 			r.FailedOp = &n
+			if mayBeForPlaceholder(x.Command(), op, r) {
+				doubtful = cmp.Or(doubtful, r)
+				continue
+			}
 			return r
 		}
 		// Up to 64 claims with their values would not fit into one answer.
@@ -59,7 +65,7 @@ func Txn(x *state.Txn, o *boardpb.Txn, more func(x *state.Txn, op *boardpb.TxnOp
 		values = spare(r, values)
 		out.Results = append(out.Results, r)
 	}
-	return out
+	return cmp.Or(doubtful, out)
 }
 
 // isLongAppend tells whether a txn exceeds state.MaxTxn in the one way that level 5 allows: with appends to a single key.

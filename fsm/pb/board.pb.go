@@ -1936,7 +1936,8 @@ type Command struct {
 	WithReport *Report `protobuf:"bytes,12,opt,name=with_report,json=withReport,proto3" json:"with_report,omitempty"`
 	// Its claims may get items that have files; otherwise those count as assigned to others. The node that takes the
 	// command sets this for a caller that knows attachments. It is no part of the command's identity (feature level 4).
-	TakesAttachments bool `protobuf:"varint,13,opt,name=takes_attachments,json=takesAttachments,proto3" json:"takes_attachments,omitempty"`
+	TakesAttachments bool      `protobuf:"varint,13,opt,name=takes_attachments,json=takesAttachments,proto3" json:"takes_attachments,omitempty"`
+	Stripped         *Stripped `protobuf:"bytes,14,opt,name=stripped,proto3" json:"stripped,omitempty"` // put in by the leader (feature level 7)
 	// Types that are valid to be assigned to Op:
 	//
 	//	*Command_Lead
@@ -2155,6 +2156,13 @@ func (x *Command) GetTakesAttachments() bool {
 		return x.TakesAttachments
 	}
 	return false
+}
+
+func (x *Command) GetStripped() *Stripped {
+	if x != nil {
+		return x.Stripped
+	}
+	return nil
 }
 
 func (x *Command) GetOp() isCommand_Op {
@@ -18981,7 +18989,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xf82\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xb23\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -18998,7 +19006,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"under_item\x18\v \x01(\tR\tunderItem\x12;\n" +
 	"\vwith_report\x18\f \x01(\v2\x1a.raftboard.board.v1.ReportR\n" +
 	"withReport\x12+\n" +
-	"\x11takes_attachments\x18\r \x01(\bR\x10takesAttachments\x12.\n" +
+	"\x11takes_attachments\x18\r \x01(\bR\x10takesAttachments\x128\n" +
+	"\bstripped\x18\x0e \x01(\v2\x1c.raftboard.board.v1.StrippedR\bstripped\x12.\n" +
 	"\x04lead\x18\x14 \x01(\v2\x18.raftboard.board.v1.LeadH\x00R\x04lead\x12.\n" +
 	"\x04tick\x18\x15 \x01(\v2\x18.raftboard.board.v1.TickH\x00R\x04tick\x121\n" +
 	"\x05level\x18\x16 \x01(\v2\x19.raftboard.board.v1.LevelH\x00R\x05level\x128\n" +
@@ -21209,68 +21218,69 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*DigestAt)(nil),         // 164: raftboard.board.v1.DigestAt
 	(*Wording)(nil),          // 165: raftboard.board.v1.Wording
 	(*Report)(nil),           // 166: raftboard.board.v1.Report
-	(*Post)(nil),             // 167: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 168: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 169: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 170: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 171: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 172: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 173: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 174: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 175: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 176: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 177: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 178: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 179: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 180: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 181: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 182: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 183: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 184: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 185: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 186: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 187: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 188: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 189: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 190: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 191: raftboard.board.v1.AttachmentSweep
-	(*StoreSteps)(nil),       // 192: raftboard.board.v1.StoreSteps
-	(*AddCounts)(nil),        // 193: raftboard.board.v1.AddCounts
-	(*ScheduleDue)(nil),      // 194: raftboard.board.v1.ScheduleDue
-	(*WaitFor)(nil),          // 195: raftboard.board.v1.WaitFor
-	(*RepeatChildren)(nil),   // 196: raftboard.board.v1.RepeatChildren
-	(*LendBudget)(nil),       // 197: raftboard.board.v1.LendBudget
-	(*Erase)(nil),            // 198: raftboard.board.v1.Erase
-	(*Scrub)(nil),            // 199: raftboard.board.v1.Scrub
-	(*Process)(nil),          // 200: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 201: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 202: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 203: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 204: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 205: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 206: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 207: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 208: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 209: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 210: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 211: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 212: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 213: raftboard.board.v1.Watermark
-	(*File)(nil),             // 214: raftboard.board.v1.File
-	(*FileChange)(nil),       // 215: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 216: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 217: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 218: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 219: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 220: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 221: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 222: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 223: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 224: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 225: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 226: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 227: raftboard.board.v1.Awaited
-	(*AskedKeys)(nil),        // 228: raftboard.board.v1.AskedKeys
+	(*Stripped)(nil),         // 167: raftboard.board.v1.Stripped
+	(*Post)(nil),             // 168: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 169: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 170: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 171: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 172: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 173: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 174: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 175: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 176: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 177: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 178: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 179: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 180: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 181: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 182: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 183: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 184: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 185: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 186: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 187: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 188: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 189: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 190: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 191: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 192: raftboard.board.v1.AttachmentSweep
+	(*StoreSteps)(nil),       // 193: raftboard.board.v1.StoreSteps
+	(*AddCounts)(nil),        // 194: raftboard.board.v1.AddCounts
+	(*ScheduleDue)(nil),      // 195: raftboard.board.v1.ScheduleDue
+	(*WaitFor)(nil),          // 196: raftboard.board.v1.WaitFor
+	(*RepeatChildren)(nil),   // 197: raftboard.board.v1.RepeatChildren
+	(*LendBudget)(nil),       // 198: raftboard.board.v1.LendBudget
+	(*Erase)(nil),            // 199: raftboard.board.v1.Erase
+	(*Scrub)(nil),            // 200: raftboard.board.v1.Scrub
+	(*Process)(nil),          // 201: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 202: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 203: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 204: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 205: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 206: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 207: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 208: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 209: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 210: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 211: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 212: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 213: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 214: raftboard.board.v1.Watermark
+	(*File)(nil),             // 215: raftboard.board.v1.File
+	(*FileChange)(nil),       // 216: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 217: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 218: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 219: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 220: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 221: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 222: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 223: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 224: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 225: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 226: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 227: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 228: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 229: raftboard.board.v1.AskedKeys
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -21280,322 +21290,323 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	19,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	24,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
 	166, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
-	25,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
-	26,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
-	27,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
-	28,  // 10: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
-	29,  // 11: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
-	30,  // 12: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	34,  // 13: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	35,  // 14: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	36,  // 15: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	37,  // 16: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	38,  // 17: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	39,  // 18: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	40,  // 19: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	41,  // 20: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
-	31,  // 21: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
-	32,  // 22: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	33,  // 23: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
-	43,  // 24: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	46,  // 25: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	47,  // 26: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	42,  // 27: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	48,  // 28: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	49,  // 29: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	50,  // 30: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	54,  // 31: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	58,  // 32: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	55,  // 33: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	56,  // 34: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	59,  // 35: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	60,  // 36: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	62,  // 37: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	63,  // 38: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	64,  // 39: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	65,  // 40: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	68,  // 41: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	69,  // 42: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	70,  // 43: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	61,  // 44: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	71,  // 45: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	74,  // 46: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	99,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	103, // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	104, // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	105, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	106, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	107, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	108, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	109, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	110, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	167, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	168, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	169, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	170, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	171, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	172, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	173, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	174, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	175, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	176, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	177, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	178, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	179, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	180, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	181, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	182, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	183, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	184, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	185, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	77,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	78,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	79,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	82,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	96,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	97,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	186, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
-	66,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	90,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
-	91,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	166, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	187, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	188, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	189, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	190, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	191, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	192, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	193, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
-	194, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
-	195, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
-	196, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
-	197, // 96: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
-	198, // 97: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
-	199, // 98: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
-	137, // 99: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	20,  // 100: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	116, // 101: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	116, // 102: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	200, // 103: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	44,  // 104: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	45,  // 105: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 106: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 107: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	201, // 108: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	45,  // 109: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 110: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	201, // 111: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	52,  // 112: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	45,  // 113: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	48,  // 114: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	49,  // 115: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	50,  // 116: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	59,  // 117: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	63,  // 118: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	64,  // 119: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	65,  // 120: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	106, // 121: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	167, // 122: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	175, // 123: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	176, // 124: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	177, // 125: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	178, // 126: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	179, // 127: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	180, // 128: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	187, // 129: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	188, // 130: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	51,  // 131: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	53,  // 132: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	57,  // 133: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	202, // 134: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	60,  // 135: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	201, // 136: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	203, // 137: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	67,  // 138: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	64,  // 139: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	65,  // 140: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	63,  // 141: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	60,  // 142: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	192, // 143: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	72,  // 144: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	73,  // 145: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	45,  // 146: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	201, // 147: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 148: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 149: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	16,  // 150: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
-	75,  // 151: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	75,  // 152: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	75,  // 153: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	80,  // 154: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	80,  // 155: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	204, // 156: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	83,  // 157: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 158: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	205, // 159: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	85,  // 160: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
-	83,  // 161: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	88,  // 162: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	86,  // 163: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	85,  // 164: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	87,  // 165: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 166: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	206, // 167: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 168: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	93,  // 169: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	206, // 170: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	207, // 171: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	94,  // 172: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	92,  // 173: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	201, // 174: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	127, // 175: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	45,  // 176: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	100, // 177: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	101, // 178: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	102, // 179: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	45,  // 180: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	102, // 181: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 182: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 183: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	101, // 184: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	102, // 185: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 186: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	114, // 187: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	208, // 188: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 189: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	45,  // 190: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	201, // 191: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	120, // 192: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	123, // 193: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	128, // 194: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	118, // 195: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 196: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 197: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 198: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	124, // 199: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	89,  // 200: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	127, // 201: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	209, // 202: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	126, // 203: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 204: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	128, // 205: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	17,  // 206: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	130, // 207: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 208: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 209: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	132, // 210: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	200, // 211: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	59,  // 212: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	60,  // 213: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	183, // 214: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	96,  // 215: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 216: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 217: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 218: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 219: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 220: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 221: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	138, // 222: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	137, // 223: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	20,  // 224: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	73,  // 225: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	142, // 226: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	145, // 227: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	144, // 228: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	18,  // 229: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	23,  // 230: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	124, // 231: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	150, // 232: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 233: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 234: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	165, // 235: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	124, // 236: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	148, // 237: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	132, // 238: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	152, // 239: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	149, // 240: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 241: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	150, // 242: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	151, // 243: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	132, // 244: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 245: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	89,  // 246: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	98,  // 247: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	201, // 248: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	123, // 249: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	122, // 250: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	210, // 251: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	76,  // 252: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
-	12,  // 253: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 254: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	139, // 255: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	116, // 256: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	140, // 257: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	211, // 258: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	111, // 259: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	112, // 260: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 261: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 262: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	160, // 263: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	154, // 264: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	117, // 265: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	125, // 266: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	133, // 267: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	135, // 268: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	136, // 269: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	159, // 270: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	164, // 271: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	158, // 272: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	118, // 273: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	119, // 274: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	121, // 275: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	141, // 276: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	163, // 277: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	40,  // 278: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	111, // 279: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	112, // 280: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	113, // 281: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	157, // 282: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	156, // 283: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	111, // 284: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	155, // 285: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	134, // 286: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	212, // 287: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	213, // 288: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	214, // 289: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	215, // 290: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	216, // 291: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	217, // 292: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	162, // 293: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	117, // 294: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	143, // 295: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	84,  // 296: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	146, // 297: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	147, // 298: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	92,  // 299: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	95,  // 300: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	218, // 301: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	219, // 302: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	220, // 303: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	221, // 304: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	222, // 305: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	223, // 306: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	224, // 307: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	129, // 308: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	131, // 309: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	81,  // 310: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	225, // 311: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	226, // 312: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	227, // 313: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	228, // 314: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	115, // 315: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
-	23,  // 316: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	139, // 317: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	318, // [318:318] is the sub-list for method output_type
-	318, // [318:318] is the sub-list for method input_type
-	318, // [318:318] is the sub-list for extension type_name
-	318, // [318:318] is the sub-list for extension extendee
-	0,   // [0:318] is the sub-list for field type_name
+	167, // 7: raftboard.board.v1.Command.stripped:type_name -> raftboard.board.v1.Stripped
+	25,  // 8: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
+	26,  // 9: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
+	27,  // 10: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
+	28,  // 11: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
+	29,  // 12: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
+	30,  // 13: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
+	34,  // 14: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	35,  // 15: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	36,  // 16: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	37,  // 17: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	38,  // 18: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	39,  // 19: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	40,  // 20: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	41,  // 21: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	31,  // 22: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
+	32,  // 23: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
+	33,  // 24: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
+	43,  // 25: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	46,  // 26: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	47,  // 27: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	42,  // 28: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	48,  // 29: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	49,  // 30: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	50,  // 31: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	54,  // 32: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	58,  // 33: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	55,  // 34: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	56,  // 35: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	59,  // 36: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	60,  // 37: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	62,  // 38: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	63,  // 39: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	64,  // 40: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	65,  // 41: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	68,  // 42: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	69,  // 43: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	70,  // 44: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	61,  // 45: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	71,  // 46: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	74,  // 47: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	99,  // 48: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	103, // 49: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	104, // 50: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	105, // 51: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	106, // 52: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	107, // 53: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	108, // 54: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	109, // 55: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	110, // 56: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	168, // 57: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	169, // 58: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	170, // 59: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	171, // 60: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	172, // 61: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	173, // 62: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	174, // 63: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	175, // 64: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	176, // 65: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	177, // 66: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	178, // 67: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	179, // 68: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	180, // 69: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	181, // 70: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	182, // 71: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	183, // 72: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	184, // 73: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	185, // 74: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	186, // 75: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	77,  // 76: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	78,  // 77: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	79,  // 78: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	82,  // 79: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	96,  // 80: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	97,  // 81: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	187, // 82: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	66,  // 83: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
+	90,  // 84: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	91,  // 85: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	166, // 86: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	188, // 87: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	189, // 88: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	190, // 89: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	191, // 90: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	192, // 91: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	193, // 92: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	194, // 93: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
+	195, // 94: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
+	196, // 95: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
+	197, // 96: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
+	198, // 97: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
+	199, // 98: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
+	200, // 99: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
+	137, // 100: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	20,  // 101: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	116, // 102: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	116, // 103: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	201, // 104: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	44,  // 105: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	45,  // 106: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 107: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 108: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	202, // 109: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	45,  // 110: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	45,  // 111: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	202, // 112: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	52,  // 113: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	45,  // 114: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	48,  // 115: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	49,  // 116: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	50,  // 117: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	59,  // 118: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	63,  // 119: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	64,  // 120: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	65,  // 121: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	106, // 122: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	168, // 123: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	176, // 124: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	177, // 125: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	178, // 126: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	179, // 127: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	180, // 128: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	181, // 129: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	188, // 130: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	189, // 131: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	51,  // 132: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	53,  // 133: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	57,  // 134: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	203, // 135: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	60,  // 136: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	202, // 137: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	204, // 138: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	67,  // 139: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	64,  // 140: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	65,  // 141: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	63,  // 142: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	60,  // 143: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	193, // 144: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	72,  // 145: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	73,  // 146: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	45,  // 147: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	202, // 148: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 149: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 150: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	16,  // 151: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
+	75,  // 152: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	75,  // 153: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	75,  // 154: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	80,  // 155: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	80,  // 156: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	205, // 157: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	83,  // 158: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 159: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	206, // 160: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	85,  // 161: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
+	83,  // 162: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	88,  // 163: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	86,  // 164: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	85,  // 165: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	87,  // 166: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 167: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	207, // 168: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 169: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	93,  // 170: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	207, // 171: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	208, // 172: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	94,  // 173: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	92,  // 174: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	202, // 175: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	127, // 176: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	45,  // 177: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	100, // 178: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	101, // 179: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	102, // 180: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	45,  // 181: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	102, // 182: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 183: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 184: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	101, // 185: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	102, // 186: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 187: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	114, // 188: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	209, // 189: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 190: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	45,  // 191: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	202, // 192: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	120, // 193: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	123, // 194: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	128, // 195: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	118, // 196: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 197: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 198: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 199: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	124, // 200: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	89,  // 201: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	127, // 202: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	210, // 203: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	126, // 204: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 205: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	128, // 206: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	17,  // 207: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	130, // 208: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 209: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 210: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	132, // 211: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	201, // 212: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	59,  // 213: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	60,  // 214: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	184, // 215: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	96,  // 216: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 217: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 218: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 219: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 220: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 221: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 222: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	138, // 223: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	137, // 224: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	20,  // 225: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	73,  // 226: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	142, // 227: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	145, // 228: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	144, // 229: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	18,  // 230: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	23,  // 231: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	124, // 232: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	150, // 233: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 234: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 235: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	165, // 236: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	124, // 237: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	148, // 238: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	132, // 239: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	152, // 240: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	149, // 241: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 242: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	150, // 243: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	151, // 244: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	132, // 245: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 246: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	89,  // 247: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	98,  // 248: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	202, // 249: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 250: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	122, // 251: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	211, // 252: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	76,  // 253: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
+	12,  // 254: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 255: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	139, // 256: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	116, // 257: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	140, // 258: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	212, // 259: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	111, // 260: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	112, // 261: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 262: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 263: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	160, // 264: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	154, // 265: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	117, // 266: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	125, // 267: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	133, // 268: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	135, // 269: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	136, // 270: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	159, // 271: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	164, // 272: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	158, // 273: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	118, // 274: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	119, // 275: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	121, // 276: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	141, // 277: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	163, // 278: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	40,  // 279: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	111, // 280: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	112, // 281: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	113, // 282: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	157, // 283: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	156, // 284: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	111, // 285: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	155, // 286: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	134, // 287: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	213, // 288: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	214, // 289: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	215, // 290: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	216, // 291: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	217, // 292: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	218, // 293: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	162, // 294: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	117, // 295: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	143, // 296: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	84,  // 297: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	146, // 298: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	147, // 299: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	92,  // 300: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	95,  // 301: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	219, // 302: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	220, // 303: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	221, // 304: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	222, // 305: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	223, // 306: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	224, // 307: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	225, // 308: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	129, // 309: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	131, // 310: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	81,  // 311: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	226, // 312: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	227, // 313: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	228, // 314: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	229, // 315: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	115, // 316: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
+	23,  // 317: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	139, // 318: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	319, // [319:319] is the sub-list for method output_type
+	319, // [319:319] is the sub-list for method input_type
+	319, // [319:319] is the sub-list for extension type_name
+	319, // [319:319] is the sub-list for extension extendee
+	0,   // [0:319] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }

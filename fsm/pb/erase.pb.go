@@ -127,16 +127,92 @@ func (x *Scrub) GetBackups() bool {
 	return false
 }
 
+// Stripped says that the leader has put placeholders in place of a command's texts, so that they never reach the log. The command,
+// or each such step of a work batch, needs a lease that has ended, or is the retry of a write that may have been erased.
+type Stripped struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Incarnation   string                 `protobuf:"bytes,1,opt,name=incarnation,proto3" json:"incarnation,omitempty"`               // of the board that the leader saw; "": there was none
+	Repeat        bool                   `protobuf:"varint,2,opt,name=repeat,proto3" json:"repeat,omitempty"`                        // it is such a retry
+	OtherBody     bool                   `protobuf:"varint,3,opt,name=other_body,json=otherBody,proto3" json:"other_body,omitempty"` // its identity was used for a command with other texts
+	Files         []*Attachment          `protobuf:"bytes,4,rep,name=files,proto3" json:"files,omitempty"`                           // without names: what a job has uploaded for an item that is gone. They lose their grace period
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stripped) Reset() {
+	*x = Stripped{}
+	mi := &file_fsm_pb_erase_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stripped) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stripped) ProtoMessage() {}
+
+func (x *Stripped) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_erase_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stripped.ProtoReflect.Descriptor instead.
+func (*Stripped) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_erase_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Stripped) GetIncarnation() string {
+	if x != nil {
+		return x.Incarnation
+	}
+	return ""
+}
+
+func (x *Stripped) GetRepeat() bool {
+	if x != nil {
+		return x.Repeat
+	}
+	return false
+}
+
+func (x *Stripped) GetOtherBody() bool {
+	if x != nil {
+		return x.OtherBody
+	}
+	return false
+}
+
+func (x *Stripped) GetFiles() []*Attachment {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
 var File_fsm_pb_erase_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_erase_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/erase.proto\x12\x12raftboard.board.v1\"5\n" +
+	"\x12fsm/pb/erase.proto\x12\x12raftboard.board.v1\x1a\x18fsm/pb/attachments.proto\"5\n" +
 	"\x05Erase\x12\x18\n" +
 	"\atargets\x18\x01 \x03(\tR\atargets\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\"!\n" +
 	"\x05Scrub\x12\x18\n" +
-	"\abackups\x18\x01 \x01(\bR\abackupsB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\abackups\x18\x01 \x01(\bR\abackups\"\x99\x01\n" +
+	"\bStripped\x12 \n" +
+	"\vincarnation\x18\x01 \x01(\tR\vincarnation\x12\x16\n" +
+	"\x06repeat\x18\x02 \x01(\bR\x06repeat\x12\x1d\n" +
+	"\n" +
+	"other_body\x18\x03 \x01(\bR\totherBody\x124\n" +
+	"\x05files\x18\x04 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\x05filesB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_erase_proto_rawDescOnce sync.Once
@@ -150,17 +226,20 @@ func file_fsm_pb_erase_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_erase_proto_rawDescData
 }
 
-var file_fsm_pb_erase_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_fsm_pb_erase_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_fsm_pb_erase_proto_goTypes = []any{
-	(*Erase)(nil), // 0: raftboard.board.v1.Erase
-	(*Scrub)(nil), // 1: raftboard.board.v1.Scrub
+	(*Erase)(nil),      // 0: raftboard.board.v1.Erase
+	(*Scrub)(nil),      // 1: raftboard.board.v1.Scrub
+	(*Stripped)(nil),   // 2: raftboard.board.v1.Stripped
+	(*Attachment)(nil), // 3: raftboard.board.v1.Attachment
 }
 var file_fsm_pb_erase_proto_depIdxs = []int32{
-	0, // [0:0] is the sub-list for method output_type
-	0, // [0:0] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	3, // 0: raftboard.board.v1.Stripped.files:type_name -> raftboard.board.v1.Attachment
+	1, // [1:1] is the sub-list for method output_type
+	1, // [1:1] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_erase_proto_init() }
@@ -168,13 +247,14 @@ func file_fsm_pb_erase_proto_init() {
 	if File_fsm_pb_erase_proto != nil {
 		return
 	}
+	file_fsm_pb_attachments_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_erase_proto_rawDesc), len(file_fsm_pb_erase_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

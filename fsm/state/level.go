@@ -94,7 +94,9 @@ func isLevel6Field(d protoreflect.FieldDescriptor) bool {
 }
 
 // isLevel7Field tells whether d is a field that feature level 6 does not have.
-func isLevel7Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel7Field) }
+func isLevel7Field(d protoreflect.FieldDescriptor) bool {
+	return isAddedField(d, firstLevel7Field) || d.Name() == "stripped"
+}
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
 	if d.ContainingMessage().Name() == "SnapshotRecord" && d.ContainingOneof() == nil {
@@ -269,6 +271,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"SnapshotRecord":   95,
 	"Spending":         16,
 	"StoredFile":       9,
+	"Stripped":         1,
 	"Upload":           9,
 	"Tally":            19,
 	"TriggerAdd":       9,

@@ -218,6 +218,9 @@ func checkFromOutside(c *boardpb.Command, most int) *boardpb.Result {
 	if c.Entropy != 0 {
 		return refusal.BadField("command.entropy", "the command brings its own entropy; the leader puts it in", "leave entropy unset")
 	}
+	if c.Stripped != nil {
+		return refusal.BadField("command.stripped", "the command says that it was stripped; only the leader does that", "leave stripped unset")
+	}
 	switch c.Op.(type) {
 	case *boardpb.Command_Lead, *boardpb.Command_Tick, *boardpb.Command_Level,
 		*boardpb.Command_NodePut, *boardpb.Command_NodeDrop, *boardpb.Command_ScheduleDue:
