@@ -2,7 +2,7 @@
 // hold while nodes die, and it has no code itself. Its parts, in the order of a run:
 //
 //	workload   what clients do: W1 to W19
-//	nemesis    what goes wrong: N0 to N17, as plans over what a driver can do
+//	nemesis    what goes wrong: N0 to N18, as plans over what a driver can do
 //	suite      one run from beginning to end; the grid of runs; what it means to be caught
 //	sim        a driver: whole servers in one process on virtual time
 //	netns      a driver: real processes in network namespaces, on disks that lose power

@@ -11,7 +11,7 @@ import (
 // planNames are the nemeses of a plan. They are said once more here: a checker knows histories only.
 func planNames() []string {
 	return strings.Fields("none partition bridge one-way flap slow replay kill pause power disk corrupt clock members transfer handover wipe " +
-		"upgrade compaction cpu failpoint rollback outage")
+		"upgrade compaction cpu failpoint rollback outage scrub")
 }
 
 // Recorded looks at whether a history is the record of a whole run (G7): it says what was planned

@@ -98,7 +98,7 @@ func faithful(h *history.History, windows []*Window) (found []Finding) {
 func hampered(h *history.History, from, to time.Duration) bool {
 	return slices.ContainsFunc(h.Faults, func(f history.Fault) bool {
 		switch f.Nemesis {
-		case "N3", "N4", "N5", "N6", "N9", "N11", "N15", "N16", "N17":
+		case "N3", "N4", "N5", "N6", "N9", "N11", "N15", "N16", "N17", "N18":
 			return f.End >= from && (to == 0 || f.Start <= to)
 		}
 		return false

@@ -1,4 +1,4 @@
-// Package nemesis is what goes wrong in a run: faults N0 to N17 as plans that know no driver.
+// Package nemesis is what goes wrong in a run: faults N0 to N18 as plans that know no driver.
 //
 // A Target is a cluster as somebody sees it who wants to hurt it: processes to kill and to
 // pause, links to cut and to slow down, disks, clocks. A driver implements it; what it cannot

@@ -16,6 +16,8 @@ type Nemesis struct {
 	What  string // in one line
 	Needs Needs
 	do    func(ctx context.Context, h *Hand, length time.Duration) error
+	// beside runs for as long as any faults are played, until its context ends. It may be nil.
+	beside func(ctx context.Context, h *Hand)
 }
 
 // Needs are what a cluster must have been started with for a fault.
@@ -32,7 +34,7 @@ func (n Needs) Or(m Needs) Needs {
 	return Needs{n.Relay || m.Relay, n.Power || m.Power, n.Tagged || m.Tagged, n.Compact || m.Compact, n.Other || m.Other}
 }
 
-// All lists the nemeses in the order N0 to N17.
+// All lists the nemeses in the order N0 to N18.
 func All() []Nemesis {
 	return []Nemesis{
 		{Name: "none", ID: "N0", What: "nothing: the control, and the baseline"},
@@ -58,6 +60,8 @@ func All() []Nemesis {
 		{Name: "cpu", ID: "N15", What: "a node gets a small share of a core", do: cpu},
 		{Name: "failpoint", ID: "N16", What: "a node breaks or waits at a named point of its code", Needs: Needs{Tagged: true, Compact: true}, do: failpoint},
 		{Name: "rollback", ID: "N17", What: "a node comes back from an old copy of its data, and elects a leader that lacks writes", do: rollback},
+		{Name: "scrub", ID: "N18", What: "the nodes scrub again and again, beside all other faults, and one loses power in a scrub",
+			Needs: Needs{Power: true, Tagged: true, Compact: true}, do: scrub, beside: askForScrubs},
 	}
 }
 
@@ -90,6 +94,15 @@ func lengths() []float64 { return []float64{0.2, 1, 1, 3, 3, 10} }
 // be done or undone says so in its record, and has no witness.
 func Play(ctx context.Context, h *Hand, kinds []Nemesis, lasts time.Duration) {
 	kinds = doing(kinds)
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	playing, over := context.WithCancel(ctx)
+	defer over()
+	for _, n := range kinds {
+		if n.beside != nil {
+			beside.Go(func() { n.beside(playing, h) })
+		}
+	}
 	began := time.Now()
 	left := func() time.Duration { return lasts - time.Since(began) }
 	d := h.dice()

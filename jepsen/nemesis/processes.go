@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -246,7 +247,8 @@ const failpointTries = 4
 func drawPoint(d *rand.Rand) string {
 	points := table.Points()
 	point := points[d.IntN(len(points))].Name
-	for point == "vote-between" || point == "state-alter" { // reached only with a bug beside them
+	needsBug := func(point string) bool { return point == "vote-between" || point == "state-alter" }
+	for needsBug(point) || slices.Contains(scrubPoints(), point) { // the nemesis scrub strikes at its own points
 		point = points[d.IntN(len(points))].Name
 	}
 	hits := 100

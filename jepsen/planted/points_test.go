@@ -41,6 +41,14 @@ func TestEveryPointIsHitByAClusterThatWorks(t *testing.T) {
 		if revs, err := b.told(0, 1, 5*time.Second); err != nil || len(revs) < 100 {
 			t.Errorf("%d revs: %v", len(revs), err)
 		}
+		cluster := b.dial("operator", b.Follower()).Cluster()
+		point, err := cluster.Scrub(b.ctx, client.ScrubOptions{})
+		if err == nil {
+			_, err = cluster.AwaitScrub(b.ctx, point, time.Minute)
+		}
+		if err != nil {
+			t.Error(err)
+		}
 	})
 	for _, p := range table.Points() {
 		if hits[p.Name] == 0 {

@@ -134,7 +134,10 @@ func finish(ctx context.Context, hand *nemesis.Hand, env workload.Env, work work
 			env.Log.Note(history.Note{Kind: history.NoteStuck, Text: what + ": " + err.Error()})
 		}
 	}
-	stuck("after all nodes began another life", hand.Replay(ctx, p.hurts("power")))
+	if p.hurts("scrub") {
+		stuck("in the last scrub", hand.Scrubbed(ctx))
+	}
+	stuck("after all nodes began another life", hand.Replay(ctx, p.hurts("power", "scrub")))
 	ctx, cancel := context.WithTimeout(ctx, finalsWithin)
 	defer cancel()
 	stuck("after that", hand.Level(ctx))

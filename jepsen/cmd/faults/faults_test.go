@@ -71,7 +71,7 @@ func TestTheListNamesEveryWorkloadAndEveryNemesis(t *testing.T) {
 	for _, word := range []string{"register", "append", "txn", "lease", "work", "retry", "feed", "stale-reads", "operations", "soak", "author",
 		"files", "transcript", "locks", "triggers", "steps", "waits", "schedules", "rework",
 		"partition", "bridge", "one-way", "flap", "slow", "replay", "kill", "pause", "power", "disk", "corrupt", "clock", "members",
-		"compaction", "cpu", "failpoint"} {
+		"compaction", "cpu", "failpoint", "scrub"} {
 		if !strings.Contains(out, "\n"+word) {
 			t.Errorf("status %d: %s is not listed in\n%s", status, word, out)
 		}

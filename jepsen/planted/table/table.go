@@ -35,7 +35,7 @@ type Mutant struct {
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
 	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(),
-		triggers(), steps(), landing(), largeValues(), waiting(), rework(), syncing())
+		triggers(), steps(), landing(), largeValues(), waiting(), rework(), syncing(), scrubbing())
 }
 
 // ByName finds one.
@@ -345,6 +345,14 @@ func syncing() []Mutant {
 			Workloads: list("work-sync"), Nemeses: list("kill"), Fires: list("O3"), Driver: Sim},
 		{Name: "M83", What: "a grant brings only the first of its steps", Where: "gateway/httpapi/sync_steps.go",
 			Workloads: list("work-sync"), Nemeses: list("kill"), Fires: list("O4"), Driver: Sim},
+	}
+}
+
+// scrubbing are the bugs of a scrub.
+func scrubbing() []Mutant {
+	return []Mutant{
+		{Name: "M84", What: "a scrub drops an entry that no snapshot holds", Where: "node/scrub_log.go",
+			Workloads: list("append"), Nemeses: list("scrub"), Seconds: 40, Fires: list("G5", "G6"), Driver: Sim},
 	}
 }
 

@@ -99,8 +99,8 @@ func TestEveryRowSaysWhatShowsIt(t *testing.T) {
 			t.Errorf("%s is not found by its name", m.Name)
 		}
 	}
-	if len(numbers) != 83 {
-		t.Errorf("%d numbers, want M1 to M83", len(numbers))
+	if len(numbers) != 84 {
+		t.Errorf("%d numbers, want M1 to M84", len(numbers))
 	}
 	if _, ok := table.ByName("M99"); ok {
 		t.Error("a bug that is none is found")
