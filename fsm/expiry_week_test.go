@@ -11,24 +11,19 @@ import (
 // Everything is new in each round: the customer, the keys, the items and their patterns. The feed has limits of its own, which
 // are lowered so that a day reaches them.
 func TestAWeekOfWritesWithExpiryLevelsOff(t *testing.T) {
-	t.Parallel()
-	const roundMs, roundsPerDay = 10 * minuteMs, 144
+	const roundMs, roundsPerDay = 20 * minuteMs, 72
 	r := newExpiryRig(t, "jobs/** leased expire:24h ; results/*/** owned expire:24h ; notes/** append unique expire:24h ; "+
 		"plans/** shared expire:12h changes=2000 notes=100")
 	type size struct {
-		records          map[string]int
-		memory, snapshot int
+		records                map[string]int
+		memory, snapshot, heap int
 	}
 	var days []size
 	for round := range 7 * roundsPerDay {
 		r.roundOfWork(fmt.Sprintf("c%06d", round))
 		r.idle(roundMs)
 		if (round+1)%roundsPerDay == 0 {
-			var snapshot bytes.Buffer
-			if err := writeView(&snapshot, r.fsm.View()); err != nil {
-				t.Fatal(err)
-			}
-			days = append(days, size{recordsByTable(t, r.board()), int(r.fsm.View().MemoryUsed()), snapshot.Len()})
+			days = append(days, size{recordsByTable(t, r.board()), int(r.fsm.View().MemoryUsed()), r.snapshotBytes(), int(heap())})
 			t.Logf("day %d: %+v", len(days), days[len(days)-1])
 		}
 	}
@@ -42,6 +37,17 @@ func TestAWeekOfWritesWithExpiryLevelsOff(t *testing.T) {
 	if 100*last.memory > slackPercent*third.memory || 100*last.snapshot > slackPercent*third.snapshot {
 		t.Errorf("the state has grown from %+v on day 3 to %+v on day 7", third, last)
 	}
+	if grown := last.heap - third.heap; grown > third.memory/20 { // the price leaves out some indexes
+		t.Errorf("the heap has grown by %d bytes from day 3 to day 7", grown)
+	}
+}
+
+func (r expiryRig) snapshotBytes() int {
+	var snapshot bytes.Buffer
+	if err := writeView(&snapshot, r.fsm.View()); err != nil {
+		r.t.Fatal(err)
+	}
+	return snapshot.Len()
 }
 
 // roundOfWork writes all kinds of record for one customer.
