@@ -37,7 +37,7 @@ func TestAWeekOfWritesWithExpiryLevelsOff(t *testing.T) {
 	if 100*last.memory > slackPercent*third.memory || 100*last.snapshot > slackPercent*third.snapshot {
 		t.Errorf("the state has grown from %+v on day 3 to %+v on day 7", third, last)
 	}
-	if grown := last.heap - third.heap; grown > third.memory/20 { // the price leaves out some indexes
+	if grown := last.heap - third.heap; grown > third.memory/5 { // it swings, because the feed is freed in blocks
 		t.Errorf("the heap has grown by %d bytes from day 3 to day 7", grown)
 	}
 }

@@ -481,7 +481,7 @@ func settings(c *call) *boardpb.BoardSettings {
 			} else if value, ok := strings.CutPrefix(w, "keep_for:"); ok {
 				ns.KeepDoneMs = c.ms(value)
 			} else if value, ok := strings.CutPrefix(w, "expire:"); ok {
-				ns.KeepMs = c.ms(value)
+				ns.KeepMs = new(c.ms(value))
 			} else if w == "keep_results" {
 				ns.KeepResults = true
 			} else if w == "unique" {

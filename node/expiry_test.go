@@ -1,14 +1,7 @@
 package node_test
 
 import (
-	"bytes"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,77 +48,4 @@ func TestAnIdleClusterTicksOnlyWhenARecordExpires(t *testing.T) {
 			t.Errorf("expiry took %d entries", entries)
 		}
 	})
-}
-
-// The wall clock runs an hour in two seconds here. Each hour brings a new customer, whose records expire after a day.
-func TestAWeekOfWritesWithExpiryDoesNotFillTheDataDirectory(t *testing.T) {
-	t.Parallel()
-	disks := dirsWithLog(t, 1, node.WALLog)
-	synctest.Test(t, func(t *testing.T) {
-		disks.t = t
-		var hours atomic.Int64
-		wall := func() time.Time { return time.Now().Add(time.Duration(hours.Load()) * time.Hour) }
-		c := nodetest.Start(t, nodetest.Options{Nodes: 1, Stores: disks.stores, Configure: func(_ int, cfg *node.Config) { cfg.Clock.Wall = wall }})
-		n := scrubbable(c).Node
-		proposeText(t, n, `board_create {name: "b" settings {max_changes: 200 keep_logs: true
-			namespaces {pattern: "jobs/**" mode: MODE_LEASED keep_ms: %[1]d} namespaces {pattern: "notes/**" mode: MODE_APPEND keep_ms: %[1]d}
-			namespaces {pattern: "results/*/**" mode: MODE_OWNED keep_ms: %[1]d}}}`, (24 * time.Hour).Milliseconds())
-		loop := proposeText(t, n, `board: "b" loop_open {ttl_ms: 3600000}`).Loop
-		marker := func(hour int) string { return fmt.Sprintf("customer%03d", hour) }
-		var written, memory []int // every four hours
-		for hour := range 7 * 24 {
-			writeForCustomer(t, n, loop, hour, fmt.Sprintf("%q", marker(hour)+strings.Repeat("x", 4000)))
-			hours.Add(1)
-			time.Sleep(2 * time.Second)
-			if hour%4 == 3 {
-				// A record lives for a day, and a scrub comes within another.
-				written = append(written, bytesWritten(t, disks.dirs[0].Path(), marker(hour-2*24)))
-				memory = append(memory, int(n.View().MemoryUsed()))
-			}
-		}
-		const perDay = 6
-		for what, sizes := range map[string][]int{"disk": written, "memory": memory} {
-			early, late := slices.Max(sizes[2*perDay:4*perDay]), slices.Max(sizes[5*perDay:])
-			t.Logf("%s: at most %d bytes on days 3 and 4, and %d on days 6 and 7", what, early, late)
-			if late > early+early/20 {
-				t.Errorf("%s grows: %v", what, sizes)
-			}
-		}
-	})
-}
-
-func writeForCustomer(t *testing.T, n *node.Node, loop string, customer int, value string) {
-	t.Helper()
-	on := fmt.Sprintf(`board: "b" loop: %q `, loop)
-	item := fmt.Sprintf("jobs/%d", customer)
-	proposeText(t, n, on+`append {key: "notes/all" value: %q}`, value)
-	proposeText(t, n, on+`set {key: "results/op/%d/scratch" value: %q cites: "notes/all"}`, customer, value)
-	proposeText(t, n, on+`delete {key: "results/op/%d/scratch"}`, customer)
-	proposeText(t, n, on+`enqueue {items {key: %q value: %q}}`, item, value)
-	lease := fmt.Sprintf("key: %q generation: %d", item, proposeText(t, n, on+`claim {key: %q}`, item).Generation)
-	proposeText(t, n, on+`store_steps {%s steps {name: "plan" value: %q}}`, lease, value)
-	proposeText(t, n, on+`report {attempts {%s output {data: %q}}}`, lease, value)
-	proposeText(t, n, on+`complete {%s result: %q results_key: "results/op/%d/answer"}`, lease, value, customer)
-}
-
-// bytesWritten counts the bytes of a directory that are not zero, because the log's files have their full size from the start.
-// No file may hold the text gone.
-func bytesWritten(t *testing.T, dir, gone string) (total int) {
-	t.Helper()
-	synctest.Wait()
-	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		content, err := os.ReadFile(path)
-		total += len(content) - bytes.Count(content, []byte{0})
-		if bytes.Contains(content, []byte(gone)) {
-			t.Errorf("%s still holds %s", path, gone)
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return total
 }

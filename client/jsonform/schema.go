@@ -46,19 +46,19 @@ type Schema struct {
 }
 
 type schemaNamespace struct {
-	Pattern       string       `json:"pattern" yaml:"pattern"`
-	Mode          string       `json:"mode" yaml:"mode" enum:"append owned leased single shared once"`
-	Writer        string       `json:"writer" yaml:"writer"`
-	Purpose       string       `json:"purpose" yaml:"purpose"`
-	LeaseMS       units.Millis `json:"lease_ms" yaml:"lease_ms"`
-	MaxValueBytes units.Bytes  `json:"max_value_bytes" yaml:"max_value_bytes"`
-	MaxAttempts   uint32       `json:"max_attempts" yaml:"max_attempts"`
-	Unique        bool         `json:"unique" yaml:"unique"`
-	OneLine       bool         `json:"one_line" yaml:"one_line"`
-	KeepMS        units.Millis `json:"keep_ms" yaml:"keep_ms" doc:"Remove each version at this age, and each item this long after it has finished, unless an unfinished item needs it. 0 is never."`
-	KeepDone      uint32       `json:"keep_done" yaml:"keep_done"`
-	KeepDoneMS    units.Millis `json:"keep_done_ms" yaml:"keep_done_ms"`
-	KeepResults   bool         `json:"keep_results" yaml:"keep_results"`
+	Pattern       string        `json:"pattern" yaml:"pattern"`
+	Mode          string        `json:"mode" yaml:"mode" enum:"append owned leased single shared once"`
+	Writer        string        `json:"writer" yaml:"writer"`
+	Purpose       string        `json:"purpose" yaml:"purpose"`
+	LeaseMS       units.Millis  `json:"lease_ms" yaml:"lease_ms"`
+	MaxValueBytes units.Bytes   `json:"max_value_bytes" yaml:"max_value_bytes"`
+	MaxAttempts   uint32        `json:"max_attempts" yaml:"max_attempts"`
+	Unique        bool          `json:"unique" yaml:"unique"`
+	OneLine       bool          `json:"one_line" yaml:"one_line"`
+	KeepMS        *units.Millis `json:"keep_ms" yaml:"keep_ms" doc:"Remove each version at this age, and each item this long after it has finished, unless an unfinished item needs it. 0 is never. A namespace that has an age must state it, or 0."`
+	KeepDone      uint32        `json:"keep_done" yaml:"keep_done"`
+	KeepDoneMS    units.Millis  `json:"keep_done_ms" yaml:"keep_done_ms"`
+	KeepResults   bool          `json:"keep_results" yaml:"keep_results"`
 }
 
 // Settings converts the schema. It checks only what the conversion needs, such as the names of modes. The board checks the rest.
@@ -86,7 +86,7 @@ func (f *Schema) Settings() (s *boardpb.BoardSettings, err error) {
 		s.Namespaces = append(s.Namespaces, &boardpb.Namespace{Pattern: ns.Pattern, Mode: mode, Writer: ns.Writer,
 			Purpose: ns.Purpose, LeaseMs: int64(ns.LeaseMS), MaxValueBytes: uint64(ns.MaxValueBytes),
 			MaxAttempts: ns.MaxAttempts, Unique: ns.Unique, OneLine: ns.OneLine,
-			KeepMs: int64(ns.KeepMS), KeepDone: ns.KeepDone, KeepDoneMs: int64(ns.KeepDoneMS), KeepResults: ns.KeepResults})
+			KeepMs: (*int64)(ns.KeepMS), KeepDone: ns.KeepDone, KeepDoneMs: int64(ns.KeepDoneMS), KeepResults: ns.KeepResults})
 	}
 	return s, nil
 }

@@ -1,8 +1,6 @@
 package board
 
 import (
-	"slices"
-
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -13,10 +11,6 @@ import (
 
 // reasonExpired is like reasonPurged, for a key that has expired by age.
 const reasonExpired = "expired"
-
-func setsKeepMs(s *boardpb.BoardSettings) bool {
-	return slices.ContainsFunc(s.GetNamespaces(), func(ns *boardpb.Namespace) bool { return ns.GetKeepMs() != 0 })
-}
 
 // ExpireByAge removes a bounded number of the records that have reached the age of their namespace.
 func ExpireByAge(x *state.Txn) {

@@ -95,6 +95,7 @@ func withDefaults(s *state.State, given *boardpb.BoardSettings) *boardpb.BoardSe
 		return defaults
 	}
 	settings := proto.CloneOf(given)
+	dropZeroKeepMs(settings)
 	if len(settings.Namespaces) == 0 {
 		settings.Namespaces = defaults.Namespaces
 	}
@@ -163,10 +164,11 @@ func BoardSet(s *state.State, c *boardpb.Command, o *boardpb.BoardSet) *boardpb.
 	if r := Open(x); r != nil {
 		return r
 	}
-	if r := eventsFit(s, o.Name, o.Settings); r != nil {
+	if r := cmp.Or(eventsFit(s, o.Name, o.Settings), refuseOmittedKeepMs(x, o.Settings.GetNamespaces())); r != nil {
 		return r
 	}
 	settings := proto.CloneOf(o.Settings)
+	dropZeroKeepMs(settings)
 	if len(settings.Namespaces) == 0 {
 		settings.Namespaces = x.Settings().Namespaces
 	}

@@ -11095,7 +11095,9 @@ type Namespace struct {
 	KeepDone      uint32                 `protobuf:"varint,12,opt,name=keep_done,json=keepDone,proto3" json:"keep_done,omitempty"`                 // leased: only so many done items stay, the newest; 0: all (feature level 2)
 	KeepDoneMs    int64                  `protobuf:"varint,13,opt,name=keep_done_ms,json=keepDoneMs,proto3" json:"keep_done_ms,omitempty"`         // leased: a done item stays so long; 0: for ever (feature level 2)
 	KeepResults   bool                   `protobuf:"varint,14,opt,name=keep_results,json=keepResults,proto3" json:"keep_results,omitempty"`        // leased: results under keys of their own outlive those two (feature level 2)
-	KeepMs        int64                  `protobuf:"varint,15,opt,name=keep_ms,json=keepMs,proto3" json:"keep_ms,omitempty"`                       // a record expires at this age, unless an unfinished item needs it; 0: never (feature level 7)
+	// A record expires at this age, unless an unfinished item needs it; 0: never (feature level 7). New settings must have it for
+	// each namespace that has an age now, so that a client which does not know it cannot turn it off.
+	KeepMs        *int64 `protobuf:"varint,15,opt,name=keep_ms,json=keepMs,proto3,oneof" json:"keep_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11215,8 +11217,8 @@ func (x *Namespace) GetKeepResults() bool {
 }
 
 func (x *Namespace) GetKeepMs() int64 {
-	if x != nil {
-		return x.KeepMs
+	if x != nil && x.KeepMs != nil {
+		return *x.KeepMs
 	}
 	return 0
 }
@@ -19859,7 +19861,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rresolved_t_ms\x18\x11 \x01(\x03R\vresolvedTMs\x12(\n" +
 	"\x10resolved_wall_ms\x18\x12 \x01(\x03R\x0eresolvedWallMs\x12!\n" +
 	"\fresolved_rev\x18\x13 \x01(\x04R\vresolvedRev\x12\x1c\n" +
-	"\texecution\x18\x15 \x01(\tR\texecution\"\x99\x03\n" +
+	"\texecution\x18\x15 \x01(\tR\texecution\"\xaa\x03\n" +
 	"\tNamespace\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12,\n" +
 	"\x04mode\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.ModeR\x04mode\x12\x16\n" +
@@ -19874,8 +19876,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tkeep_done\x18\f \x01(\rR\bkeepDone\x12 \n" +
 	"\fkeep_done_ms\x18\r \x01(\x03R\n" +
 	"keepDoneMs\x12!\n" +
-	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\x12\x17\n" +
-	"\akeep_ms\x18\x0f \x01(\x03R\x06keepMs\"\xb2\x01\n" +
+	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\x12\x1c\n" +
+	"\akeep_ms\x18\x0f \x01(\x03H\x00R\x06keepMs\x88\x01\x01B\n" +
+	"\n" +
+	"\b_keep_ms\"\xb2\x01\n" +
 	"\vExpirySweep\x12\"\n" +
 	"\rbegan_wall_ms\x18\x01 \x01(\x03R\vbeganWallMs\x12\x1b\n" +
 	"\tbegan_rev\x18\x02 \x01(\x04R\bbeganRev\x12\x16\n" +
@@ -21768,6 +21772,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[87].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[90].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[95].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[97].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[106].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[130].OneofWrappers = []any{}

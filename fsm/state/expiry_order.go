@@ -30,10 +30,10 @@ const (
 
 // DueWallMs is when a record of this namespace falls due, if it was written or finished at wallMs.
 func (s *Space) DueWallMs(wallMs int64) int64 {
-	return (min(max(wallMs, 0), lastWallMs) + s.KeepMs + expiryGrainMs - 1) / expiryGrainMs * expiryGrainMs
+	return (min(max(wallMs, 0), lastWallMs) + s.GetKeepMs() + expiryGrainMs - 1) / expiryGrainMs * expiryGrainMs
 }
 
-func (s *Space) ages() bool { return s != nil && s.KeepMs > 0 }
+func (s *Space) ages() bool { return s != nil && s.GetKeepMs() > 0 }
 
 func (s *Schema) ages() bool { return s.shortestKeepMs > 0 }
 
@@ -44,8 +44,8 @@ func (s *Schema) noteAging(space *Space) {
 	if !space.ages() {
 		return
 	}
-	if !s.ages() || space.KeepMs < s.shortestKeepMs {
-		s.shortestKeepMs = space.KeepMs
+	if !s.ages() || space.GetKeepMs() < s.shortestKeepMs {
+		s.shortestKeepMs = space.GetKeepMs()
 	}
 	s.agesItems = s.agesItems || space.Mode == boardpb.Mode_MODE_LEASED
 }

@@ -190,7 +190,7 @@ func (x *Txn) Reindex(schema *Schema) {
 // KeepsIndexes tells whether the board is large, and its indexes stay valid under a new schema, so that it needs no Reindex.
 func (x *Txn) KeepsIndexes(schema *Schema) bool {
 	return x.s.IsLarge(x.b.name) && slices.EqualFunc(x.b.schema.spaces, schema.spaces, func(a, b *Space) bool {
-		removesAlike := a.retains() == b.retains() && a.KeepMs == b.KeepMs
+		removesAlike := a.retains() == b.retains() && a.GetKeepMs() == b.GetKeepMs()
 		return a.Pattern.text == b.Pattern.text && a.Mode == b.Mode && removesAlike
 	})
 }

@@ -128,8 +128,8 @@ func compileSpace(i int, ns *boardpb.Namespace) (*Space, *boardpb.Result) {
 		return bad("max_attempts", fmt.Sprintf("%s: only a leased namespace has attempts", p))
 	case ns.KeepDoneMs < 0 || ns.KeepDoneMs > MaxChangeAgeMs:
 		return bad("keep_done_ms", fmt.Sprintf("%d ms; give 0 to keep done items for ever, or at most %d", ns.KeepDoneMs, int64(MaxChangeAgeMs)))
-	case ns.KeepMs != 0 && (ns.KeepMs < MinKeepMs || ns.KeepMs > MaxChangeAgeMs):
-		return bad("keep_ms", fmt.Sprintf("%d ms; give from 1s to 3650d, such as 30d, or 0 to keep records for ever", ns.KeepMs))
+	case ns.GetKeepMs() != 0 && (ns.GetKeepMs() < MinKeepMs || ns.GetKeepMs() > MaxChangeAgeMs):
+		return bad("keep_ms", fmt.Sprintf("%d ms; give from 1s to 3650d, such as 30d, or 0 to keep records for ever", ns.GetKeepMs()))
 	case (space.retains() || ns.KeepResults) && ns.Mode != boardpb.Mode_MODE_LEASED:
 		return bad("keep_done", fmt.Sprintf("%s: only a leased namespace has done items", p))
 	case (ns.Unique || ns.OneLine) && ns.Mode != boardpb.Mode_MODE_APPEND:

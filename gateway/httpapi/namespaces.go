@@ -43,15 +43,13 @@ func addNamespace(q *request, in *namespaceInput) (jsonform.Object, error) {
 			return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_EXISTS, Namespace: in.Pattern,
 				Message: fmt.Sprintf("the namespace %s exists with another mode or writer", in.Pattern),
 				Hint:    "GET /settings shows it, and PUT /settings changes it"})
-		case in.KeepMS == nil || *in.KeepMS == old.KeepMs:
+		case in.KeepMS == nil || *in.KeepMS == old.GetKeepMs():
 			return append(answer, jsonform.Obj("added", false)...), nil
 		default:
 			ns = proto.CloneOf(old)
 			settings.Namespaces[slices.Index(settings.Namespaces, old)] = ns
 		}
-		if in.KeepMS != nil {
-			ns.KeepMs = *in.KeepMS
-		}
+		ns.KeepMs = in.KeepMS
 		res, err := q.caller.Client.SetBoard(ctx, q.board.Name(), settings, max(1, got.GetHead().GetSettingsVersion())) // see getSettings
 		if res.GetOutcome() == boardpb.Outcome_OUTCOME_CONFLICT {
 			continue

@@ -121,7 +121,7 @@ func (c *backlogCheck) explain(list *postList, areChildren bool) {
 	if areChildren { // the board keeps done children until their parent has read the results, so the next note does not apply
 		return
 	}
-	if space := c.schema.Find(list.keys.first); max(space.KeepDoneMs, space.KeepMs) > 0 || space.KeepDone > 0 && list.Len() > int(space.KeepDone) {
+	if space := c.schema.Find(list.keys.first); max(space.KeepDoneMs, space.GetKeepMs()) > 0 || space.KeepDone > 0 && list.Len() > int(space.KeepDone) {
 		c.a.console.Warn("note: the namespace %s deletes older done items, whether or not their results were read; %s", space.Pattern, c.followAdvice(list))
 	}
 }

@@ -32,7 +32,7 @@ func namespaceSettings() []namespaceSetting {
 		{"keep_results", false, 1, func(s *ns) uint64 { return jsonform.FlagNumber(s.KeepResults) }, func(s *ns, n uint64) { s.KeepResults = n == 1 }},
 		{"max_attempts", false, math.MaxUint32, func(s *ns) uint64 { return uint64(s.MaxAttempts) }, func(s *ns, n uint64) { s.MaxAttempts = uint32(n) }},
 		{"lease_ms", false, math.MaxInt64, func(s *ns) uint64 { return uint64(s.LeaseMs) }, func(s *ns, n uint64) { s.LeaseMs = int64(n) }},
-		{"keep_ms", true, math.MaxInt64, func(s *ns) uint64 { return uint64(s.KeepMs) }, func(s *ns, n uint64) { s.KeepMs = int64(n) }},
+		{"keep_ms", true, math.MaxInt64, func(s *ns) uint64 { return uint64(s.GetKeepMs()) }, func(s *ns, n uint64) { s.KeepMs = new(int64(n)) }},
 		{"max_value_bytes", true, math.MaxUint64, func(s *ns) uint64 { return s.MaxValueBytes }, func(s *ns, n uint64) { s.MaxValueBytes = n }},
 	}
 }
