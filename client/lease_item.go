@@ -35,6 +35,10 @@ func (b *Board) InputOf(ctx context.Context, grant *boardpb.Result) ([]byte, err
 		return nil, err
 	}
 	if entries := got.GetEntries(); len(entries) > 0 && entries[0].Version == version {
+		if entries[0].Erased {
+			return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: grant.GetKey(), Version: version, Field: boardpb.FieldErased,
+				Message: fmt.Sprintf("the input of %s was erased", grant.GetKey()), Hint: "stop the job, because the erasure has cancelled its item"}}
+		}
 		return entries[0].Value, nil
 	}
 	return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: grant.GetKey(), Version: version,

@@ -125,6 +125,10 @@ func GetRef(ctx context.Context, b *client.Board, ref string, opts client.ReadOp
 		return nil, read, err
 	}
 	for _, e := range got.GetEntries() {
+		if e.GetVersion() == version && e.GetErased() {
+			return nil, read, &client.Error{Result: hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Version: version,
+				Field: boardpb.FieldErased, Message: ref + " was erased"}, hint.New("{history $key} shows its other versions", key))}
+		}
 		if e.GetVersion() == version && !e.GetDeleted() {
 			return &wirepb.GetAnswer{Entry: e, Mark: MarkOf(MarksByRef(got.GetMarks()), e)}, read, nil
 		}

@@ -74,6 +74,8 @@ const SourcesUnknown = "validity of its sources not known"
 // MarkWord describes a mark in a few words.
 func MarkWord(m *boardpb.Mark) string {
 	switch {
+	case m.GetInvalidation().GetErased():
+		return "erased"
 	case m.GetInvalidation() != nil:
 		return "invalidated"
 	case len(m.GetRestsOn()) > 0:

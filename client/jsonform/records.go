@@ -17,6 +17,7 @@ func Entry(e *boardpb.Entry, withValue bool) Object {
 func entryOfSize(e *boardpb.Entry, withValue bool, bytes int) Object {
 	o := Obj("key", e.GetKey(), "version", e.GetVersion(), "rev", e.GetRev())
 	o.AddSet("deleted", e.GetDeleted())
+	o.AddSet("erased", e.GetErased())
 	if withValue && !e.GetDeleted() {
 		o.Add("value", Raw(e.GetValue()))
 	}

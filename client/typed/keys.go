@@ -66,6 +66,9 @@ func (b *Board) entry(ctx context.Context, keyOrRef string) (*wirepb.GetAnswer, 
 	if err != nil {
 		return nil, err
 	}
+	if len(got.Entries) > 0 && got.Entries[0].Version == version && got.Entries[0].Erased {
+		return nil, fmt.Errorf("%w: %s was erased", client.ErrNotFound, keyOrRef)
+	}
 	if len(got.Entries) == 0 || got.Entries[0].Version != version || got.Entries[0].Deleted {
 		return nil, fmt.Errorf("%w: the board does not have %s", client.ErrNotFound, keyOrRef)
 	}

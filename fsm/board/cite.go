@@ -53,7 +53,7 @@ func resolveCites(x *state.Txn, cites []string) ([]string, *boardpb.Result) {
 		}
 		newest, live := newestOf(x, ref)
 		if ref.Number == 0 && live {
-			ref.Number = newest
+			ref.Number = currentOf(x, ref, newest)
 		}
 		inRange := ref.Number > 0 && ref.Number <= newest && !x.IsSkipped(ref)
 		was := inRange && (ref.Kind != state.RefKey || x.Before(ref.Key).Was(ref.Number))
@@ -89,7 +89,7 @@ func newestOf(x *state.Txn, ref state.Ref) (newest uint64, current bool) {
 	if k == nil {
 		return 0, false
 	}
-	return k.NewestVersion(), k.Live()
+	return k.NewestVersion(), k.HasValue(x.Space(ref.Key))
 }
 
 // Invalidate marks a version of a key, or a message, as wrong (SPEC F-18). Its author may, and whoever
@@ -142,11 +142,13 @@ func versionMeant(x *state.Txn, ref state.Ref) (*boardpb.Entry, *boardpb.Result)
 	if k == nil {
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: ref.Key}
 	}
-	e := k.NewestHeader()
+	e := x.Entry(ref.Key)
 	if ref.Number > 0 {
 		e = x.HeaderAt(ref.Key, ref.Number)
 	}
 	switch {
+	case e.GetErased():
+		return nil, Erased(e)
 	case e == nil && ref.Number < k.OldestVersion():
 		return nil, tooOld(ref, k.OldestVersion())
 	case e == nil, e.Deleted:

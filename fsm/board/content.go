@@ -130,6 +130,9 @@ func (c *Content) find(b *state.Board, ref state.Ref, q ContentQuery) *boardpb.R
 		if r != nil {
 			return r
 		}
+		if e.Erased {
+			return Erased(e)
+		}
 		if f, _ := b.FileByRef(ref); ref.Kind == state.RefFile {
 			e.Value, _ = json.Marshal(f.Text) // a copy: files are records without a value
 		}

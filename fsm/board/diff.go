@@ -93,11 +93,12 @@ func difference(space *state.Space, was, now *state.Key) (Difference, bool) {
 	if was.Live() && was.NewestVersion() == now.NewestVersion() {
 		return Difference{}, false // without reading its value
 	}
-	d := Difference{After: now.Newest(), CountAfter: itemCount(space, now)}
+	d := Difference{After: now.Top(space), CountAfter: itemCount(space, now)}
 	if was.Live() {
-		d.Before, d.CountBefore = was.Newest(), itemCount(space, was)
+		d.Before, d.CountBefore = was.Top(space), itemCount(space, was)
 	}
-	if d.Before == nil {
+	if !live(d.Before) {
+		d.Before = nil
 		return d, !d.After.Deleted
 	}
 	return d, d.Before.Version != d.After.Version

@@ -207,7 +207,10 @@ func writerOnly(space *state.Space, key string, actor *boardpb.Actor) *boardpb.R
 // now; a deleted key may be named by its last version (SPEC KV-3).
 func checkVersion(x *state.Txn, key string, ifVersion uint64, overwrite bool) *boardpb.Result {
 	cur := x.Key(key)
-	if overwrite || planted.Bug("M32") || ifVersion == 0 && !cur.Live() || cur != nil && cur.NewestVersion() == ifVersion {
+	if overwrite || planted.Bug("M32") {
+		return nil
+	}
+	if version, hasValue := cur.TopVersion(x.Space(key)); ifVersion == version || ifVersion == 0 && !hasValue {
 		return nil
 	}
 	r := x.NewResult()
@@ -220,7 +223,7 @@ func checkVersion(x *state.Txn, key string, ifVersion uint64, overwrite bool) *b
 func describeKey(x *state.Txn, r *boardpb.Result, k *state.Key) {
 	if k != nil {
 		var e boardpb.Entry
-		k.ReadNewest(&e)
+		k.ReadTop(x.Space(r.Key), &e)
 		describe(x, r, &e)
 	}
 }
@@ -412,7 +415,7 @@ func Delete(x *state.Txn, o *boardpb.Delete) *boardpb.Result {
 		r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: o.Key, YourVersion: o.IfVersion}
 		describe(x, r, cur)
 		return r
-	case !live(cur):
+	case !x.Key(o.Key).Live():
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: o.Key, Version: cur.GetVersion()}
 	}
 	if r := firstBad(checkNotNeeded(x, o.Key), checkResultNotNeeded(x, o.Key)); r != nil {

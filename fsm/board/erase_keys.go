@@ -11,6 +11,7 @@ import (
 func EraseKey(x *state.Txn, key string) (freed uint64) {
 	p := purger{x: x, tally: &boardpb.Tally{}}
 	x.Budget().Spend(2 * limits.ChangeWork)
+	freed = x.ErasableKeyBytes(key)
 	x.EraseKey(key, func() {
 		const keepResults = true // the erasure finds more of them than a purge would
 		if l := x.Lease(key); l.GetPosted() {
@@ -19,7 +20,7 @@ func EraseKey(x *state.Txn, key string) (freed uint64) {
 			p.remove(key)
 		}
 	})
-	return p.tally.PurgedBytes
+	return freed
 }
 
 // isOfRemovedItem tells whether a generation is from before the key was last removed. A write of such an attempt would bring back

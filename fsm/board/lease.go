@@ -281,6 +281,9 @@ func granted(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
 	describeAttempt(x, r, l)
 	if k := x.Key(l.Key); k.Live() {
 		describeKey(x, r, k)
+		if r.Field == fieldDeleted { // only its checkpoint or its earlier result was erased
+			r.Field, r.Author, r.AuthorWallMs = "", "", 0
+		}
 		describeInputs(x, r, l)
 	}
 	return r

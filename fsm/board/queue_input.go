@@ -121,6 +121,8 @@ func editedInput(x *state.Txn, key string, input *boardpb.Entry, value []byte, f
 	// The caller's credential may not see the old input, and so may not copy it.
 	case shown != input && copiesOldInput:
 		return w, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: key, Field: fieldWithheld}
+	case value == nil && inputHeader(x, x.Lease(key)).GetErased():
+		return w, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: key, Field: fieldErasedInput}
 	case value == nil && input == nil:
 		return w, &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: key, Field: fieldInput}
 	case value == nil:

@@ -167,6 +167,9 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 	// being posted, so it counts as different.
 	wasNeverPosted := !l.GetPosted() && !taken && !finishedClaimsEqualAnyItem(x)
 	hasOtherInput := input != nil && !isInput(input, item.Value, item.Attachments)
+	if input == nil { // nothing shows that an erased input was this one, and its item will not run
+		hasOtherInput = inputHeader(x, l).GetErased()
+	}
 	// A signal comes here only as a repeat. Work never equals a signal, which no worker has run.
 	isOtherWork := wasNeverPosted || hasOtherInput
 	different := !item.Signal && (isOtherWork || isSignal(x, l))
@@ -409,6 +412,8 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 	case r.Field == fieldInput && r.Code == boardpb.Code_CODE_COMPACTED:
 		return fmt.Sprintf("%s cannot be retried, because the board no longer has its input", r.Key),
 			"post the item again with its original value, which restores the input, and then retry it"
+	case r.Field == fieldErasedInput:
+		return fmt.Sprintf("the input of %s was erased, so the item cannot run", r.Key), "give it a new value with an edit, and then retry it"
 	case r.Field == fieldLostNeed && r.Code == boardpb.Code_CODE_WRONG_STATE:
 		return fmt.Sprintf("%s cannot run again, because %s was removed before it was done", r.Key, strings.Join(append([]string{"its prerequisite"}, r.Missing...), " ")),
 			lostNeedHint

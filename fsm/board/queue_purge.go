@@ -159,7 +159,7 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 	if o.KeepResults || !isOwned(p.x.Space(key)) {
 		return
 	}
-	if e := p.x.Key(key).NewestHeader(); !live(e) || !p.oldEnough(e.WallMs, o) {
+	if e := p.x.Key(key).NewestHeader(); !p.x.Key(key).Live() || !p.oldEnough(e.WallMs, o) {
 		return
 	}
 	needed := p.x.KeptFor(key) != ""

@@ -42,10 +42,10 @@ func Get(b *state.Board, key string) (*boardpb.Entry, uint64, *boardpb.Lease, bo
 	}
 	lease := shown(b, b.Lease(key))
 	k := b.Key(key)
-	if !k.Live() {
+	if !k.HasValue(space) {
 		return nil, 0, lease, space.Mode, missing(b, key, k, lease)
 	}
-	return k.Newest(), itemCount(space, k), lease, space.Mode, nil
+	return k.Top(space), itemCount(space, k), lease, space.Mode, nil
 }
 
 // Marks are those of the entries of an answer, of those that have one.
@@ -81,6 +81,10 @@ func missing(b *state.Board, key string, k *state.Key, lease *boardpb.Lease) *bo
 	if k != nil {
 		r.Version = k.NewestVersion()
 		r.Message = fmt.Sprintf("%s was deleted at version %d", key, r.Version)
+	}
+	if k.Live() {
+		r.Message, r.Field = fmt.Sprintf("the value of %s was erased", key), boardpb.FieldErased
+		hint.Set(r, hint.New("{history $key} shows its other versions", key))
 	}
 	if lease.GetState() == held && !b.Past() {
 		r.Generation, r.Holder, r.HolderLoop = lease.Generation, lease.Owner, lease.Loop
@@ -170,7 +174,7 @@ func listUnder(b *state.Board, prefix string, limit uint32, after string, read i
 		return nil, "", checkAfter(state.CheckKey(after))
 	}
 	page := newPage(limit, listDefault, listMax)
-	if k := b.Key(key); k.Live() && after < key && page.fits(0) {
+	if k := b.Key(key); holdsValue(b, key, k) && after < key && page.fits(0) {
 		items = append(items, read(b.Schema().Find(key), k))
 	}
 	if none {
@@ -187,12 +191,13 @@ func listed(b *state.Board, page *page, p state.Pattern, after string, read item
 		if !strings.HasPrefix(key, p.Prefix()) {
 			return false
 		}
-		if scanned++; scanned > scanMost || p.Match(key) && k.Live() && !page.fits(0) {
+		isListed := p.Match(key) && holdsValue(b, key, k)
+		if scanned++; scanned > scanMost || isListed && !page.fits(0) {
 			next = last
 			return false
 		}
 		last = key
-		if p.Match(key) && k.Live() {
+		if isListed {
 			items = append(items, read(b.Schema().Find(key), k))
 		}
 		return true

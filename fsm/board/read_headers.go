@@ -17,12 +17,12 @@ func ListHeaders(b *state.Board, pattern string, prefix *string, limit uint32, a
 type itemReader func(*state.Space, *state.Key) Item
 
 func wholeItem(space *state.Space, k *state.Key) Item {
-	e := k.Newest()
+	e := k.Top(space)
 	return Item{Entry: e, Count: itemCount(space, k), Bytes: uint64(len(e.Value))}
 }
 
 func itemHeader(space *state.Space, k *state.Key) Item {
-	e, versions := new(boardpb.Entry), k.History()
-	length := versions.ReadHeader(versions.Len()-1, e)
-	return Item{Entry: e, Count: itemCount(space, k), Bytes: uint64(length)}
+	e, items := new(boardpb.Entry), k.Items(space)
+	length := items.ReadHeader(items.Len()-1, e)
+	return Item{Entry: e, Count: uint64(items.Len()), Bytes: uint64(length)}
 }

@@ -191,7 +191,8 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 		s.b.PeekLeases(from, item)
 	default:
 		s.b.Keys(from, func(key string, k *state.Key) bool {
-			matches := k.Live() && s.pattern.Match(key) &&
+			exists := holdsValue(s.b, key, k) || k.Live() && s.b.Lease(key) != nil // an item stays when its value is erased
+			matches := exists && s.pattern.Match(key) &&
 				(s.Text == "" || s.hasText(key, k) || s.contains(s.b.Lease(key).GetReason()))
 			return strings.HasPrefix(key, prefix) && (!matches || each(key, nil))
 		})
@@ -285,7 +286,8 @@ func (s *search) match(key string) Match {
 	l := s.b.Lease(key)
 	m := Match{Key: key, LeaseRow: leaseRow(s.b, l), Stalled: s.stalled(l)}
 	if k := s.b.Key(key); k.Live() {
-		m.Entry = k.NewestHeader()
+		version, _ := k.TopVersion(s.b.Schema().Find(key))
+		m.Entry = s.b.HeaderAt(key, version)
 		if s.matched.GetKey() == key {
 			m.Matched = s.matched
 		} else if s.Text != "" {
@@ -299,8 +301,8 @@ func (s *search) match(key string) Match {
 }
 
 func (s *search) withValue(header *boardpb.Entry) *boardpb.Entry {
-	if header == nil {
-		return nil
+	if header == nil || header.Erased {
+		return header
 	}
 	return s.b.EntryAt(header.Key, header.Version)
 }

@@ -93,7 +93,7 @@ func hasMarkFor(x *state.Txn, parent string, item *boardpb.Item) bool {
 		return false
 	}
 	// The mark of an erased child has no checksum. The job's later runs must not bring that child back.
-	wasErased := len(mark.InputSum) == 0 && !itemExists(x, item.Key)
+	wasErased := len(mark.InputSum) == 0 && (!itemExists(x, item.Key) || inputHeader(x, x.Lease(item.Key)).GetErased())
 	if wasErased || bytes.Equal(mark.InputSum, sumOfChild(item)) {
 		return true
 	}

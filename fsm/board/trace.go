@@ -1,6 +1,8 @@
 package board
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
@@ -110,12 +112,13 @@ func entryOf(b *state.Board, ref state.Ref) (*boardpb.Entry, *boardpb.Result) {
 	if k == nil {
 		return nil, missing(b, ref.Key, nil, nil)
 	}
-	e := k.Newest()
+	e := k.Top(b.Schema().Find(ref.Key))
 	if ref.Number > 0 {
-		e = b.EntryAt(ref.Key, ref.Number)
+		e = cmp.Or(b.EntryAt(ref.Key, ref.Number), b.HeaderAt(ref.Key, ref.Number))
 	}
 	oldest := k.OldestVersion()
 	switch {
+	case e.GetErased(): // what rests on it can still be traced
 	case e == nil && ref.Number < oldest:
 		return nil, tooOld(ref, oldest)
 	case e == nil:
@@ -133,5 +136,5 @@ func withoutValue(e *boardpb.Entry) *boardpb.Entry {
 	}
 	return &boardpb.Entry{Key: e.Key, Version: e.Version, Author: e.Author, ActingFor: e.ActingFor, Loop: e.Loop, TMs: e.TMs,
 		WallMs: e.WallMs, Rev: e.Rev, Source: e.Source, Generation: e.Generation, Late: e.Late, ForClaim: e.ForClaim, Cites: e.Cites,
-		Summary: e.Summary, Execution: e.Execution}
+		Summary: e.Summary, Execution: e.Execution, Deleted: e.Erased, Erased: e.Erased}
 }

@@ -66,7 +66,7 @@ func Why(b *state.Board, key string) (rows []WhyRow, r *boardpb.Result) {
 		rows = append(rows, whyWorkers(b, b.Lease(key))...)
 	}
 	if k.Live() {
-		rows = append(rows, whyMarks(b, k.Newest())...)
+		rows = append(rows, whyMarks(b, k.Top(space))...)
 	}
 	for _, by := range b.ConflictCount(key).GetBy() {
 		rows = append(rows, WhyRow{What: "contended", Who: by.Principal, About: fmt.Sprintf("met %d conflicts, the last at rev %d", by.Count, by.Rev),
@@ -92,7 +92,10 @@ func whyEntry(space *state.Space, key string, k *state.Key) WhyRow {
 		}
 		return row
 	}
-	e := k.Newest()
+	e := k.Top(space)
+	if e.Erased {
+		return WhyRow{What: "erased", About: "it has no value now", Wording: hint.New("{history $key}", key)}
+	}
 	return WhyRow{What: "written", Who: e.Author, About: fmt.Sprintf("version %d, mode %s", e.Version, ModeName(space.Mode)), Since: e.WallMs}
 }
 
@@ -141,6 +144,9 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	if l.Posted && !losesInputsSilently(b) && inputHeader(b, l) == nil {
 		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Wording: hint.New("{post $key}", key)})
+	}
+	if inputHeader(b, l).GetErased() {
+		rows = withErasedInput(rows, l)
 	}
 	rows = append(rows, whyDisk(l)...)
 	rows = append(rows, whyRetries(l)...)
@@ -221,7 +227,9 @@ func quoted(reason string) string {
 // whyMarks says what is wrong with a version, what rests on it, and who saw it.
 func whyMarks(b *state.Board, e *boardpb.Entry) (rows []WhyRow) {
 	ref := refOf(e.Key, e.Version)
-	if m := b.Mark(e); m.GetInvalidation() != nil {
+	if m := b.Mark(e); m.GetInvalidation().GetErased() {
+		rows = append(rows, WhyRow{What: "erased", Who: m.Invalidation.Author, Since: m.Invalidation.WallMs, About: ref})
+	} else if m.GetInvalidation() != nil {
 		rows = append(rows, WhyRow{What: "wrong", Who: m.Invalidation.Author, Since: m.Invalidation.WallMs, About: ref + " was invalidated" + quoted(m.Invalidation.Reason),
 			Wording: hint.New("{trace $ref}", ref)})
 	} else if m != nil {

@@ -3,6 +3,7 @@ package erase
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
@@ -20,7 +21,9 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	}
 	e := &eraser{x: x, tally: &boardpb.Tally{}}
 	var isCursor bool
-	if e.at, isCursor = parseCursor(o.From); !isCursor {
+	at, walk, _ := strings.Cut(o.From, " ")
+	e.at, isCursor = parseCursor(at)
+	if !isCursor || !e.walk.resume(walk, x.Head()) {
 		return board.BadErasureCursor()
 	}
 	e.patterns, e.records = sortTargets(o.Targets)
@@ -33,7 +36,8 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		r.Version = x.MoveScrubPoint()
 	}
 	if !finished {
-		r.Key = e.at.String()
+		r.Key = e.at.String() + " " + e.walk.String()
+		x.NoteErasing(e.patterns)
 	}
 	return r
 }
@@ -46,6 +50,7 @@ type eraser struct {
 	patterns []state.Pattern
 	records  []record
 	at       cursor
+	walk     usesWalk
 	hasMoved bool // this step has done something, so it may end
 	refusal  *boardpb.Result
 }
@@ -88,7 +93,7 @@ func (e *eraser) run() (finished bool) {
 // mustEnd tells whether the step has done as much as it may. It always may do something, so that the erasure gets on.
 func (e *eraser) mustEnd() bool {
 	perStep := uint64(cmp.Or(e.x.Budget().StepItems, state.PurgePerStep))
-	isFull := e.tally.Purged+e.tally.PurgedResults >= perStep || e.x.Budget().Spent()
+	isFull := e.tally.Purged+e.tally.PurgedResults+e.walk.changes >= perStep || e.x.Budget().Spent()
 	return e.hasMoved && isFull
 }
 
@@ -106,7 +111,7 @@ func (e *eraser) check() (finished bool) {
 	// This is the first change, and a refusal discards it.
 	for i, p := range e.patterns {
 		hasTraces := e.x.EraseTracesUnder(p)
-		if !hasTraces && e.at.matched&(1<<i) == 0 {
+		if !hasTraces && e.at.matched&(1<<i) == 0 && !hasUsesUnder(e.x, p) {
 			e.refusal = board.NothingToErase(p.String())
 			return false
 		}
@@ -125,7 +130,7 @@ func (e *eraser) has(ref state.Ref) bool {
 	case state.RefPhase:
 		return hasPhase(e.x, ref)
 	}
-	return e.x.HeaderAt(ref.Key, ref.Number) != nil
+	return hasVersion(e.x, ref)
 }
 
 func (e *eraser) eraseRecords() (finished bool) {
@@ -148,7 +153,7 @@ func (e *eraser) record(ref state.Ref) (finished bool) {
 		e.at.from, finished = e.phase(ref, e.at.from)
 		return finished
 	}
-	return matchesAny(e.patterns, ref.Key) || e.value(ref) // a version goes with its whole key
+	return goesWith(e.patterns, e.x, ref) || e.version(ref)
 }
 
 func matchesAny(patterns []state.Pattern, key string) bool {

@@ -58,7 +58,7 @@ func (e *eraser) mayErase(key string) bool {
 func (e *eraser) eraseKeys() (finished bool) {
 	newPass := cursor{stage: erasingKeys}
 	beginsPass := e.at == newPass
-	if !e.pass(func() bool { return false }, e.visit) {
+	if !e.pass(func() bool { return false }, e.visit) || !e.usesOfGoneKeys() {
 		return false
 	}
 	isComplete := beginsPass || !e.at.hasErased

@@ -14,7 +14,7 @@ type Match struct {
 // erasure is refused unless board.AdmitResult admits the key of each result.
 func Matches(b *state.Board, patterns []state.Pattern, each func(Match) bool) {
 	whole := func(key string, isResult bool) bool {
-		return each(Match{Ref: state.Ref{Kind: state.RefKey, Key: key}, IsResult: isResult, IsRunning: locksHeld(b.Lease(key)) > 0, Bytes: b.KeyBytes(key)})
+		return each(Match{Ref: state.Ref{Kind: state.RefKey, Key: key}, IsResult: isResult, IsRunning: locksHeld(b.Lease(key)) > 0, Bytes: b.ErasableKeyBytes(key)})
 	}
 	visits := map[state.KeyIndex]func(key string) bool{
 		state.IndexOfLeases:   func(key string) bool { return whole(key, false) },
@@ -48,7 +48,7 @@ func matchVersions(b *state.Board, item, key string, each func(Match) bool) (goe
 	goesOn = true
 	b.WorkFor(item, key, func(found string, version uint64) bool {
 		if found == key {
-			goesOn = each(Match{Ref: state.Ref{Kind: state.RefKey, Key: key, Number: version}, IsResult: true})
+			goesOn = each(Match{Ref: state.Ref{Kind: state.RefKey, Key: key, Number: version}, IsResult: true, Bytes: b.ErasableBytes(key, version)})
 		}
 		return found == key && goesOn
 	})

@@ -100,7 +100,7 @@ func StandingOf(l *boardpb.Lease) Standing {
 		return Good
 	case l.Lineage.Withdrawn == boardpb.Lineage_WITHDRAWN_CAUSE:
 		return Moot
-	case l.Lineage.Withdrawn == boardpb.Lineage_WITHDRAWN_RESULT:
+	case l.Lineage.Withdrawn == boardpb.Lineage_WITHDRAWN_RESULT, l.Lineage.ResultErased:
 		return Invalidated
 	}
 	return Outdated

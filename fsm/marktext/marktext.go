@@ -16,6 +16,8 @@ func Sentence(m *boardpb.Mark) string {
 	switch {
 	case m == nil:
 		return ""
+	case m.Invalidation.GetErased():
+		return ref + " was erased"
 	case m.Invalidation != nil:
 		return ref + " was invalidated by " + m.Invalidation.Author
 	case len(m.RestsOn) == 0 && m.Outdated:

@@ -15,6 +15,9 @@ const (
 	WordIncomplete  = "incomplete"
 )
 
+// ResultErased says why a done item has no result.
+const ResultErased = "its result was erased"
+
 // WhyForgot heads the row of `raftboard why` that names the steps which a job has forgotten.
 const WhyForgot = "forgot"
 
@@ -54,6 +57,8 @@ func Cause(l *boardpb.Lease) string {
 		source += " of " + by
 	}
 	switch standing := lineage.StandingOf(l); {
+	case l.GetLineage().GetResultErased():
+		return ResultErased
 	case standing == lineage.Invalidated:
 		return "its result was marked as wrong"
 	case standing == lineage.Moot && lineage.IsForgotten(l):

@@ -1481,6 +1481,7 @@ const (
 	FollowUp_KIND_UPGRADE     FollowUp_Kind = 22 // hold up what comes from the results that were withdrawn below feature level 7
 	FollowUp_KIND_CHILDREN    FollowUp_Kind = 23 // make the marks of a job's children agree with whether its work is outdated
 	FollowUp_KIND_EARLY       FollowUp_Kind = 24 // outdate the items after a pattern that began before a job had posted all its children
+	FollowUp_KIND_ERASING     FollowUp_Kind = 25 // nothing: it ends after those of an erasure's step, and needs has that erasure's patterns
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1511,6 +1512,7 @@ var (
 		22: "KIND_UPGRADE",
 		23: "KIND_CHILDREN",
 		24: "KIND_EARLY",
+		25: "KIND_ERASING",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1538,6 +1540,7 @@ var (
 		"KIND_UPGRADE":     22,
 		"KIND_CHILDREN":    23,
 		"KIND_EARLY":       24,
+		"KIND_ERASING":     25,
 	}
 )
 
@@ -11517,10 +11520,13 @@ type Entry struct {
 	Appended bool `protobuf:"varint,19,opt,name=appended,proto3" json:"appended,omitempty"` // an item appended to an owned or leased key (feature level 2)
 	Keep     bool `protobuf:"varint,20,opt,name=keep,proto3" json:"keep,omitempty"`         // removing the item of for_claim leaves this key (feature level 2)
 	// Of the input of an item (feature level 4).
-	Triggered     bool          `protobuf:"varint,21,opt,name=triggered,proto3" json:"triggered,omitempty"`    // a trigger posted it, and cites has its cause
-	Depth         uint32        `protobuf:"varint,22,opt,name=depth,proto3" json:"depth,omitempty"`            // how many triggers led to the item
-	Chain         string        `protobuf:"bytes,23,opt,name=chain,proto3" json:"chain,omitempty"`             // the names of the last of them
-	Attachments   []*Attachment `protobuf:"bytes,24,rep,name=attachments,proto3" json:"attachments,omitempty"` // feature level 4
+	Triggered   bool          `protobuf:"varint,21,opt,name=triggered,proto3" json:"triggered,omitempty"`    // a trigger posted it, and cites has its cause
+	Depth       uint32        `protobuf:"varint,22,opt,name=depth,proto3" json:"depth,omitempty"`            // how many triggers led to the item
+	Chain       string        `protobuf:"bytes,23,opt,name=chain,proto3" json:"chain,omitempty"`             // the names of the last of them
+	Attachments []*Attachment `protobuf:"bytes,24,rep,name=attachments,proto3" json:"attachments,omitempty"` // feature level 4
+	// Its value, summary, source and files were erased (feature level 7). deleted is set too, since it has no value. But it is no
+	// tombstone: the versions before it still count.
+	Erased        bool `protobuf:"varint,25,opt,name=erased,proto3" json:"erased,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11723,6 +11729,13 @@ func (x *Entry) GetAttachments() []*Attachment {
 	return nil
 }
 
+func (x *Entry) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
+}
+
 // Invalidation is what is kept of a record that was invalidated.
 type Invalidation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11735,6 +11748,7 @@ type Invalidation struct {
 	WallMs        int64                  `protobuf:"varint,7,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	Rev           uint64                 `protobuf:"varint,8,opt,name=rev,proto3" json:"rev,omitempty"`
 	Execution     string                 `protobuf:"bytes,9,opt,name=execution,proto3" json:"execution,omitempty"`
+	Erased        bool                   `protobuf:"varint,10,opt,name=erased,proto3" json:"erased,omitempty"` // the record was erased, which is all that reason says (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11830,6 +11844,13 @@ func (x *Invalidation) GetExecution() string {
 		return x.Execution
 	}
 	return ""
+}
+
+func (x *Invalidation) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
 }
 
 // Readers are those who were shown what others wrote in a record, the last one last.
@@ -13056,6 +13077,7 @@ type Lineage struct {
 	Feeds         []string `protobuf:"bytes,25,rep,name=feeds,proto3" json:"feeds,omitempty"`                                         // it is to replace forgotten children, so the items that come after these patterns wait for it
 	FeedsDepth    uint32   `protobuf:"varint,26,opt,name=feeds_depth,json=feedsDepth,proto3" json:"feeds_depth,omitempty"`            // and for so many generations of its children and triggered items
 	BeganEarly    bool     `protobuf:"varint,27,opt,name=began_early,json=beganEarly,proto3" json:"began_early,omitempty"`            // it is outdated, because a job has added children to a pattern of its after since it began
+	ResultErased  bool     `protobuf:"varint,28,opt,name=result_erased,json=resultErased,proto3" json:"result_erased,omitempty"`      // it is done, and its result was erased
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13275,6 +13297,13 @@ func (x *Lineage) GetFeedsDepth() uint32 {
 func (x *Lineage) GetBeganEarly() bool {
 	if x != nil {
 		return x.BeganEarly
+	}
+	return false
+}
+
+func (x *Lineage) GetResultErased() bool {
+	if x != nil {
+		return x.ResultErased
 	}
 	return false
 }
@@ -19916,7 +19945,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x15_max_attachment_bytesB\x1c\n" +
 	"\x1a_max_item_attachment_bytesB\x1d\n" +
 	"\x1b_max_board_attachment_bytesB\r\n" +
-	"\v_max_rounds\"\x93\x05\n" +
+	"\v_max_rounds\"\xab\x05\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -19945,7 +19974,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ttriggered\x18\x15 \x01(\bR\ttriggered\x12\x14\n" +
 	"\x05depth\x18\x16 \x01(\rR\x05depth\x12\x14\n" +
 	"\x05chain\x18\x17 \x01(\tR\x05chain\x12@\n" +
-	"\vattachments\x18\x18 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xdf\x01\n" +
+	"\vattachments\x18\x18 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12\x16\n" +
+	"\x06erased\x18\x19 \x01(\bR\x06erased\"\xf7\x01\n" +
 	"\fInvalidation\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x16\n" +
@@ -19956,7 +19986,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04t_ms\x18\x06 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\a \x01(\x03R\x06wallMs\x12\x10\n" +
 	"\x03rev\x18\b \x01(\x04R\x03rev\x12\x1c\n" +
-	"\texecution\x18\t \x01(\tR\texecution\"o\n" +
+	"\texecution\x18\t \x01(\tR\texecution\x12\x16\n" +
+	"\x06erased\x18\n" +
+	" \x01(\bR\x06erased\"o\n" +
 	"\aReaders\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x124\n" +
 	"\areaders\x18\x02 \x03(\v2\x1a.raftboard.board.v1.ReaderR\areaders\x12\x1c\n" +
@@ -20097,7 +20129,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
 	"\rsince_wall_ms\x18\x02 \x01(\x03R\vsinceWallMs\x12\x1a\n" +
-	"\breviewer\x18\x03 \x01(\tR\breviewer\"\x93\b\n" +
+	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xb8\b\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -20135,7 +20167,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vfeeds_depth\x18\x1a \x01(\rR\n" +
 	"feedsDepth\x12\x1f\n" +
 	"\vbegan_early\x18\x1b \x01(\bR\n" +
-	"beganEarly\"f\n" +
+	"beganEarly\x12#\n" +
+	"\rresult_erased\x18\x1c \x01(\bR\fresultErased\"f\n" +
 	"\tWithdrawn\x12\x19\n" +
 	"\x15WITHDRAWN_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fWITHDRAWN_CAUSE\x10\x01\x12\x13\n" +
@@ -20393,7 +20426,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"unfinished\x18\a \x01(\x04R\n" +
 	"unfinished\x12\x1f\n" +
 	"\vremoved_pos\x18\b \x01(\x04R\n" +
-	"removedPos\"\xd5\b\n" +
+	"removedPos\"\xe7\b\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -20424,7 +20457,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"parent_sum\x18\x14 \x01(\x04R\tparentSum\x12\x1d\n" +
 	"\n" +
-	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\xc4\x03\n" +
+	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\xd6\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -20456,7 +20489,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fKIND_UPGRADE\x10\x16\x12\x11\n" +
 	"\rKIND_CHILDREN\x10\x17\x12\x0e\n" +
 	"\n" +
-	"KIND_EARLY\x10\x18\"\x9a\x01\n" +
+	"KIND_EARLY\x10\x18\x12\x10\n" +
+	"\fKIND_ERASING\x10\x19\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +

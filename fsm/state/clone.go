@@ -58,7 +58,7 @@ func copyEntry(to, e *boardpb.Entry) *boardpb.Entry {
 		Key: e.Key, Version: e.Version, Value: e.Value, Deleted: e.Deleted, Author: e.Author, ActingFor: e.ActingFor, Loop: e.Loop,
 		TMs: e.TMs, WallMs: e.WallMs, Rev: e.Rev, Source: e.Source, Generation: e.Generation, Late: e.Late, ForClaim: e.ForClaim,
 		Cites: e.Cites, Summary: e.Summary, First: e.First, Execution: e.Execution, Appended: e.Appended, Keep: e.Keep,
-		Triggered: e.Triggered, Depth: e.Depth, Chain: e.Chain, Attachments: e.Attachments,
+		Triggered: e.Triggered, Depth: e.Depth, Chain: e.Chain, Attachments: e.Attachments, Erased: e.Erased,
 	}
 	return to
 }

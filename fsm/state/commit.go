@@ -33,6 +33,7 @@ func (x *Txn) Commit() (rev uint64) {
 	}
 	x.leaveAncestry(at, dropped)
 	x.commitTraces(at)
+	x.dropSpentMarks(at)
 	if x.compactEvents > 0 {
 		x.trimEvents(&b.changes, &x.head.trimmedChange)
 		x.trimEvents(&b.notes, &x.head.trimmedNote)
@@ -94,6 +95,7 @@ func (x *Txn) commitKey(at uint64, ch *stagedChange[*Key]) {
 	var wasLive, isLive bool
 	if old != nil {
 		oldTotal, wasLive = old.total, !old.newest().Deleted
+		old = x.commitBlanks(at, ch.key, old)
 	}
 	if ch.drop {
 		entryTable.on(b).drop(at, ch.key)

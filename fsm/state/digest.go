@@ -38,6 +38,9 @@ func (e *encoder) writeEntry(board string, v *boardpb.Entry) {
 			e.added(24, uint64(i+1))
 		}
 	}
+	if v.Erased {
+		e.added(25, 1)
+	}
 }
 
 func (e *encoder) lease(board string, v *boardpb.Lease) Sum {
@@ -252,6 +255,9 @@ func (e *encoder) invalidation(board string, v *boardpb.Invalidation) Sum {
 	e.i64(v.WallMs)
 	e.u64(v.Rev)
 	e.str(v.Execution)
+	if v.Erased {
+		e.added(10, 1)
+	}
 	return e.sum()
 }
 

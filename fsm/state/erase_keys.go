@@ -19,8 +19,17 @@ const versionsErasedPerStep = 2048
 // ErasedReason takes the place of the reason that a job's wait has copied from an erased item.
 const ErasedReason = "erased"
 
-// KeyBytes is that of a Txn.
-func (b *Board) KeyBytes(key string) (n uint64) {
+// ErasableKeyBytes is what the erasure of a key counts as freed. It leaves out the earlier states of the key's lease, to which the
+// erasure itself may add between its steps.
+func (x *Txn) ErasableKeyBytes(key string) uint64 {
+	if x.Lease(key) == nil {
+		return x.KeyBytes(key)
+	}
+	return x.KeyBytes(key) - x.pastBytes(key)
+}
+
+// ErasableKeyBytes is that of a Txn.
+func (b *Board) ErasableKeyBytes(key string) (n uint64) {
 	if k, _ := entryTable.in(b.published).get(key, b.at); k != nil {
 		for _, p := range k.versions {
 			n += p.entryBytes()
@@ -28,7 +37,7 @@ func (b *Board) KeyBytes(key string) (n uint64) {
 	}
 	b.eachSpared(key, func(p *packed) { n += p.entryBytes() })
 	if stored, _ := leaseTable.in(b.published).get(key, b.at); stored.now != nil {
-		n += leaseOverhead + pastOverhead*uint64(stored.earlier()) + listBytes(stored.now.lease())
+		n += leaseOverhead + listBytes(stored.now.lease())
 	}
 	return n
 }

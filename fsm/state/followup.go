@@ -195,6 +195,8 @@ func (x *Txn) AdvanceFollowUps() {
 		x.advanceStart(first)
 	case childrenLeft:
 		x.advanceChildren(first)
+	case erasingLeft:
+		x.endFollowUp(first)
 	case earlyLeft:
 		x.advanceEarly(first)
 	default:
@@ -341,7 +343,7 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		isOfItems := f.Kind > steeringLeft && f.Kind <= earlyLeft && f.Kind != triggersLeft
+		isOfItems := f.Kind > steeringLeft && f.Kind <= erasingLeft && f.Kind != triggersLeft
 		hasSoundKey := why == "" || isKindAboveLevel4(f.Kind)
 		mayListMore := f.Kind == gatherLeft || f.Kind == cancelLeft
 		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || mayListMore)

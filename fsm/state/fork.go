@@ -121,6 +121,7 @@ func (f *forking) leases() {
 
 func (f *forking) marks() {
 	markTable.walk(f.then, func(v *boardpb.Invalidation) bool {
+		v = f.erasedByNow(v)
 		return v.Rev > f.then.Rev() || f.carry("invalidation", v, MarkBytes(v))
 	})
 }

@@ -24,6 +24,9 @@ func (s Entries) Len() int { return len(s.list) }
 // At decodes entry i into a new message. Callers must not change its value.
 func (s Entries) At(i int) *boardpb.Entry { return s.list[i].entry() }
 
+// Version is the number of entry i.
+func (s Entries) Version(i int) uint64 { return s.list[i].Version }
+
 // Read decodes entry i into e, so that a walk can reuse one message.
 func (s Entries) Read(i int, e *boardpb.Entry) { s.list[i].readEntry(e) }
 

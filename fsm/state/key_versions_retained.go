@@ -241,9 +241,9 @@ func (b *board) spares(key string, version uint64) bool {
 	return found
 }
 
-// EntryAt returns one version of a key, from its history or spared, or nil.
+// EntryAt returns one version of a key, from its history or spared, or nil. An erased one has only a header.
 func (x *Txn) EntryAt(key string, version uint64) *boardpb.Entry {
-	return x.packedAt(key, version).entry()
+	return x.packedAt(key, version).withValue()
 }
 
 func (x *Txn) packedAt(key string, version uint64) *packed {
@@ -338,7 +338,7 @@ func (s *soundness) spared() {
 		s.must(areSoundFiles(e.Attachments), "the files of %q are not valid", e.Key)
 		s.must(hasSoundOrigin(e), "the cause of %q is not valid", e.Key)
 		isBeforeHistory := k != nil && e.Version < k.versions[0].Version && e.Rev <= k.versions[0].Rev
-		isComplete := e.Version > 0 && !e.Deleted && p.valueLength() > 0
+		isComplete := e.Version > 0 && !p.Deleted && e.Deleted == (p.valueLength() == 0) && isSoundIfErased(e)
 		hasSoundTimes := within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs
 		return s.must(isBeforeHistory && isComplete && hasSoundTimes, "a spared version of %q does not go before its history", e.Key)
 	})

@@ -29,6 +29,8 @@ type lineageIndex struct {
 	runs      runIndex
 	spared    sparedItems
 	ancestry  ancestryIndex
+
+	spentMarks *stringSet // see followSpentMark; nil if there is none
 }
 
 // followerCounts has a number for each pattern, and no zeros. Unlike totals, it costs an empty board only a word.
@@ -102,10 +104,10 @@ func (x *Txn) updateLineage(old, l *boardpb.Lease) {
 func forgetVerdicts(old, l *boardpb.Lease) {
 	v := l.Lineage
 	leavesResult := isDone(old) && !isDone(l)
-	hasVerdict := v.GetAcceptedRev() > 0 || v.GetWithdrawn() == resultWithdrawn
+	hasVerdict := v.GetAcceptedRev() > 0 || v.GetWithdrawn() == resultWithdrawn || v.GetResultErased()
 	if leavesResult && hasVerdict {
 		lineage.Change(l, func(v *boardpb.Lineage) {
-			v.AcceptedRev = 0
+			v.AcceptedRev, v.ResultErased = 0, false
 			if v.Withdrawn == resultWithdrawn {
 				v.Withdrawn = 0
 			}

@@ -358,6 +358,7 @@ func (f *forking) lineageThen(v *boardpb.Lineage) *boardpb.Lineage {
 	l := &boardpb.Lease{Lineage: v}
 	lineage.Change(l, func(v *boardpb.Lineage) {
 		v.Gaps.OutdatedBy, v.OutdatedRev, v.Withdrawn, v.OutdatedJob, v.BeganEarly = "", 0, 0, "", false
+		v.ResultErased = false // see flagErasedInFork
 	})
 	return l.Lineage
 }

@@ -22,6 +22,7 @@ const (
 	parentSumTag, sentCauseBackTag               = 21, 22
 	outdatedJobTag, hasChildrenTag               = 23, 24
 	feedsTag, feedsDepthTag, beganEarlyTag       = 25, 26, 27
+	resultErasedTag                              = 28
 )
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {
@@ -71,6 +72,7 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 	}
 	e.added(feedsDepthTag, uint64(v.FeedsDepth))
 	e.flagField(beganEarlyTag, v.BeganEarly)
+	e.flagField(resultErasedTag, v.ResultErased)
 }
 
 func (r *reader) lineage(l *boardpb.Lease) {
@@ -125,6 +127,7 @@ func (r *reader) lineage(l *boardpb.Lease) {
 	}
 	v.FeedsDepth = uint32(r.added(feedsDepthTag))
 	v.BeganEarly = r.added(beganEarlyTag) != 0
+	v.ResultErased = r.added(resultErasedTag) != 0
 }
 
 // linkMemory is the price of a pair in an index, beside its texts.

@@ -285,6 +285,7 @@ func (x *Txn) recheckInputs() {
 	if handsOnAnyResult(x) {
 		return
 	}
+	x.flagErasedInFork()
 	jobWaitTable.on(x.b).scan(func(_ string, r *Record[*boardpb.JobWait]) bool {
 		if r.newest().Name == "" {
 			x.recheckAnswers(r.newest().Key)

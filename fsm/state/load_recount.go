@@ -43,7 +43,7 @@ func (b *board) recount() {
 		b.counts[i] = &boardpb.NamespaceCounts{Pattern: space.Pattern.String()}
 	}
 	b.tombs, b.citing = stringSet{}, stringSet{}
-	b.shared, b.idle = nil, stringSet{}
+	b.shared, b.idle, b.lineage.spentMarks = nil, stringSet{}, nil
 	b.paths = numberMap{}
 	fileTable.on(b).scan(func(_ string, r *Record[*boardpb.File]) bool {
 		if f := r.newest(); !f.Deleted {

@@ -59,7 +59,7 @@ func (x *Txn) commitMarks(at uint64) {
 // followMark keeps the orders of marks and ancestries that can be given up: the record is no longer kept, and
 // nothing that is kept rests on it.
 func (b *board) followMark(ref string) {
-	_, marked := markTable.on(b).get(ref)
+	mark, marked := markTable.on(b).get(ref)
 	traced := b.ancestryOf(ref) != nil
 	unneeded := (marked || traced) && !b.keeps(ref) && !b.isCited(ref) && !b.lineage.ancestry.naming.has(ref)
 	if marked && unneeded {
@@ -67,6 +67,7 @@ func (b *board) followMark(ref string) {
 	} else {
 		b.idle.Delete(ref)
 	}
+	b.followSpentMark(ref, mark.GetErased() && unneeded)
 	if traced && unneeded {
 		b.lineage.ancestry.unused.Insert(ref)
 	} else {
@@ -178,7 +179,7 @@ func (b *Board) CitesOf(ref string) []string { return b.walk(ref, b.HeaderByRef(
 
 // EntryByRef is a retained version by its ref, or nil. It is the same at every rev. A message
 // and a file are ones without a value.
-func (b *Board) EntryByRef(text string) *boardpb.Entry { return b.byRef(text, (*packed).entry) }
+func (b *Board) EntryByRef(text string) *boardpb.Entry { return b.byRef(text, (*packed).withValue) }
 
 // HeaderByRef is the header of EntryByRef.
 func (b *Board) HeaderByRef(text string) *boardpb.Entry { return b.byRef(text, (*packed).header) }

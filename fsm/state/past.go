@@ -81,6 +81,7 @@ func (p *past) key(k *Key) *Key {
 		if then.deleted() > then.versions[n-1].Version { // only since then
 			then.marks.deleted = lastDeleted(then.versions)
 		}
+		then.marks.intact = k.intact() // its later versions do not show
 		return then
 	case oldest.First:
 		p.miss(p.forgotten)

@@ -133,6 +133,7 @@ func (r *reader) entry(e *boardpb.Entry) {
 			e.Attachments[n-1].Executable = true
 		}
 	}
+	e.Erased = r.added(25) != 0
 }
 
 // leaseStart reads the fields of a lease up to EndedBy.

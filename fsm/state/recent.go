@@ -173,7 +173,7 @@ func currentOf(space *Space, k *Key) []*packed {
 	if k == nil {
 		return nil
 	}
-	return k.current(space)
+	return k.withoutErased(k.current(space))
 }
 
 // Current are the versions that make up what a key of that namespace holds now, oldest

@@ -19,7 +19,7 @@ type packed struct {
 	Version uint64 // of an entry; a lease has its status here, and foldedFlag
 	size    uint32 // of the bytes; 0 if this header is embedded in a struct large or apart (see below)
 
-	Deleted, Appended, First bool  // copies of the record's fields of these names
+	Deleted, Appended, First bool  // copies of the record's fields of these names; an erased version is not Deleted
 	lists                    uint8 // holds the bits below; separate bools would make every record larger
 }
 
@@ -31,6 +31,7 @@ const (
 	copiedReason // for this bit and the next, see Board.Copied
 	copiedValue
 	isForOtherKey // it has a value, and was written for the item of another key
+	isErased      // as in Entry
 )
 
 const packedHeader = unsafe.Sizeof(packed{})
@@ -167,7 +168,7 @@ func (p *packed) status() boardpb.ItemStatus { return boardpb.ItemStatus(p.Versi
 // packEntry and packLease return a record that shares the strings, lists and value of v if it is large. A smaller one shares nothing.
 func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
 	sum := e.entry(board, v) // this also writes the bytes that e.written returns
-	header := packed{sum: sum, Rev: v.Rev, Version: v.Version, Deleted: v.Deleted, Appended: v.Appended, First: v.First}
+	header := packed{sum: sum, Rev: v.Rev, Version: v.Version, Deleted: isTombstone(v), Appended: v.Appended, First: v.First}
 	if len(v.Cites) > 0 {
 		header.lists |= listsCites
 	}
@@ -176,6 +177,9 @@ func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
 	}
 	if v.ForClaim != nil && v.ForClaim.Key != v.Key && !v.Deleted {
 		header.lists |= isForOtherKey
+	}
+	if v.Erased {
+		header.lists |= isErased
 	}
 	if len(e.written()) > largeEntryBytes {
 		return &(&large{packed: header, entry: copyEntry(new(boardpb.Entry), v)}).packed
@@ -249,7 +253,7 @@ func (p *packed) leaseState() boardpb.LeaseState {
 func (p *packed) entryBytes() uint64 {
 	var e boardpb.Entry
 	length := p.readHeader(&e)
-	if e.Deleted {
+	if p.Deleted {
 		return 0
 	}
 	return EntryBytes(&e) + uint64(length)

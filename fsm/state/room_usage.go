@@ -43,7 +43,7 @@ func (b *Board) RoomUses() []*RoomUse {
 		}
 		lists := listBytes(b.Lease(key)) // an item's lists Needs and After count once, with its oldest version
 		for _, version := range k.versions {
-			if length := version.readHeader(&e); !e.Deleted {
+			if length := version.readHeader(&e); !version.Deleted {
 				bytes := EntryBytes(&e) + uint64(length) + lists
 				use := count(e.Author, namespace, bytes)
 				ofKey[use] += bytes

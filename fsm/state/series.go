@@ -67,6 +67,8 @@ type keyMarks struct {
 	base     uint64 // the newest version before the appended items at the end
 	appended bool   // see HasAppended
 	miss     func() // notes a look at a Key as of a rev that it does not reach back to
+
+	intact *series[*packed] // the versions that are not erased; nil if that is all of them
 }
 
 // newKey is a copy of a Key, or of nil an empty one, to be changed and put.
@@ -83,6 +85,7 @@ func newKey(k *Key) *Key {
 
 // dropOldest gives up the oldest version. Nobody else may have the Key yet.
 func (k *Key) dropOldest() {
+	k.dropIntact()
 	k.series.dropOldest() // it has copied a list as short as first
 	clear(k.first[:])
 }
@@ -106,6 +109,7 @@ func (b *board) putKey(at uint64, key string, k *Key) {
 
 // add appends a version. Nobody else may have the Key yet.
 func (k *Key) add(e *packed) {
+	intact := k.intactWith(e)
 	switch n := len(k.versions); {
 	case e.Deleted:
 		k.marks = &keyMarks{deleted: e.Version}
@@ -116,6 +120,9 @@ func (k *Key) add(e *packed) {
 		}
 	}
 	k.push(e)
+	if intact != nil {
+		k.setIntact(intact)
+	}
 }
 
 // droppedIn lists the versions that a later Key no longer has. It reads none of them: they are rarely in the cache.
@@ -129,7 +136,7 @@ func (k *Key) droppedIn(later *Key) []*packed {
 	if i := slices.Index(k.versions, later.versions[0]); i >= 0 {
 		return k.versions[:i]
 	}
-	return k.versions
+	return k.versions[:FindVersion(k.versions, later.versions[0].Version)] // all, unless the later one's oldest was erased
 }
 
 func (k *Key) deleted() uint64 {
@@ -215,7 +222,7 @@ func (k *Key) Find(n uint64) int { return k.History().Find(n) }
 // EntryBytes is what a version counts for against the board's cap. A tombstone counts for
 // nothing: they are bounded by number, and a delete must make room for its like.
 func EntryBytes(e *boardpb.Entry) uint64 {
-	if e.Deleted {
+	if isTombstone(e) {
 		return 0
 	}
 	return uint64(entryOverhead + len(e.Key) + len(e.Value) + len(e.Source) + len(e.Summary) + len(e.Author) + textBytes(e.Cites) + filelist.Bytes(e.Attachments))

@@ -121,6 +121,7 @@ func (s *soundness) key(key string, k *Key) bool {
 		s.must(e.Deleted == (length == 0) && (i == 0 || !e.First), "a version of %q is incomplete", key)
 		s.must(areSoundFiles(e.Attachments) && (!e.Deleted || len(e.Attachments) == 0), "the files of %q are not valid", key)
 		s.must(hasSoundOrigin(e), "the cause of %q is not valid", key)
+		s.must(isSoundIfErased(e), "an erased version of %q is not empty", key)
 		version, rev = e.Version, e.Rev
 		s.bytes += EntryBytes(e) + uint64(length)
 	}

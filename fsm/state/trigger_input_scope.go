@@ -57,7 +57,7 @@ func (s *KeyScope) Covers(pattern string) bool {
 // withholds tells whether e is the input of a triggered item whose cause is outside the scope. Such an input cites its cause
 // first.
 func (s *KeyScope) withholds(e *boardpb.Entry) bool {
-	if s == nil || !e.GetTriggered() || len(e.Cites) == 0 {
+	if isCopy := e.GetTriggered() && !e.Erased; s == nil || !isCopy || len(e.Cites) == 0 {
 		return false
 	}
 	cause, _ := ParseRef(e.Cites[0])
@@ -97,9 +97,7 @@ func (b *Board) Scope() *KeyScope { return b.reader }
 
 // AttachmentsAt returns the files of a version, or tells that it has some which the reader's scope does not reach.
 func (b *Board) AttachmentsAt(key string, version uint64) (files []*boardpb.Attachment, withheld bool) {
-	whole := *b
-	whole.reader = nil
-	e := whole.HeaderAt(key, version)
+	e := b.Whole().HeaderAt(key, version)
 	if !b.reader.Reaches(key) || b.reader.withholds(e) {
 		return nil, len(e.GetAttachments()) > 0
 	}
@@ -135,6 +133,9 @@ func (b *Board) withholdKey(k *Key) *Key {
 			}
 			shown.versions[i] = cut
 		}
+	}
+	if shown != k && k.intact() != nil {
+		shown.findIntact()
 	}
 	return shown
 }

@@ -64,6 +64,7 @@ type Txn struct {
 	compactEvents uint64                  // events before this rev go at Commit
 	lostStates    map[stateOf]int         // earlier states that go at Commit
 	trimmedOnly   map[*boardpb.Lease]bool // leases that were staged for no other reason
+	blanks        map[string][]*packed    // by key: what takes the place of erased versions in its history
 }
 
 func lookup[V any](x *Txn, t *plainTable[V], key string) (V, bool) {
@@ -110,6 +111,7 @@ func (x *Txn) Discard() {
 	x.events = x.events[:0]
 	x.s.emitted.release()
 	x.s.answer.release()
+	x.blanks = nil
 	x.head, x.newPairs, x.compactEvents, x.lostStates = x.b.head, 0, 0, nil
 }
 
@@ -149,10 +151,10 @@ func (x *Txn) Close() { x.head.closedRev = x.Rev() }
 // Key returns the versions of a key, or nil if it has no record.
 func (x *Txn) Key(key string) *Key { return entryTable.staged(x).orStored(key, x.b.key) }
 
-// Entry returns the newest version of a key, which may be a tombstone, or nil.
+// Entry returns the version at which a key stands (see Key.Top), which may be a tombstone, or nil.
 func (x *Txn) Entry(key string) *boardpb.Entry {
 	if k := x.Key(key); k != nil {
-		return k.Newest()
+		return k.Top(x.Space(key))
 	}
 	return nil
 }
@@ -199,9 +201,9 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 		x.dropOldest(e.Key, next)
 	}
 	switch {
-	case wasLive && e.Deleted:
+	case wasLive && stored.Deleted:
 		x.head.keys--
-	case !wasLive && !e.Deleted:
+	case !wasLive && !stored.Deleted:
 		x.head.keys++
 	}
 	entryTable.put(x, e.Key, next, false)

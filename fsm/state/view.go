@@ -226,9 +226,9 @@ func (b *Board) Key(key string) *Key {
 	return b.withholdKey(b.within(k))
 }
 
-// EntryAt returns one version of a key, from its history or spared, or nil.
+// EntryAt returns one version of a key, from its history or spared, or nil. An erased one has only a header.
 func (b *Board) EntryAt(key string, version uint64) *boardpb.Entry {
-	return b.packedAt(key, version).entry()
+	return b.packedAt(key, version).withValue()
 }
 
 func (b *Board) packedAt(key string, version uint64) *packed {

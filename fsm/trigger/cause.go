@@ -41,7 +41,10 @@ func matching(x *state.Txn, ev *boardpb.Event) []*boardpb.Trigger {
 	case boardpb.Kind_KIND_COMPLETE:
 		return x.TriggersOn(onDone, ev.Key)
 	case boardpb.Kind_KIND_PARK:
-		return x.TriggersOn(onParked, ev.Key)
+		// An erasure parks the items that lose an input. Those that it erases next must not be copied first.
+		if !x.AwaitsErasure(ev.Key) {
+			return x.TriggersOn(onParked, ev.Key)
+		}
 	case boardpb.Kind_KIND_INVALIDATE:
 		if ev.Surface == boardpb.Surface_SURFACE_KV {
 			return x.TriggersOn(onInvalidated, ev.Key)
@@ -85,6 +88,9 @@ func newFirings(x *state.Txn) (firings []*boardpb.Firing) {
 		}
 		if triggers := matching(x, ev); len(triggers) > 0 {
 			f := describe(x, ev, triggers[0].Event)
+			if isOfErased(x, f) {
+				continue
+			}
 			f.Lineage = lineageOf(x, f, triggers[0].Event)
 			f.Rev, f.Sub = ev.Rev, ev.Sub
 			f.Triggers = triggers
@@ -92,6 +98,12 @@ func newFirings(x *state.Txn) (firings []*boardpb.Firing) {
 		}
 	}
 	return firings
+}
+
+// isOfErased tells whether the cause of a firing is erased, or about to be. It then fires no trigger: the erasure has dealt with
+// its copies, and would miss a new one.
+func isOfErased(x *state.Txn, f *boardpb.Firing) bool {
+	return x.HasInvalidations() && x.IsFlaggedErased(f.Ref)
 }
 
 // lineageOf is the lineage for the items of a firing. It names an item as their cause if the event is that item's

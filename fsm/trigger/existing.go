@@ -55,6 +55,9 @@ func (p *poster) catchUp(t *boardpb.Trigger) {
 // The number is a version or a message's number, or 0 if the key is enough. If the commit must end first, visit stores that
 // position in the trigger, so that the next commit goes on there, and returns false.
 func (c *catchUp) visit(key string, number uint64, f *boardpb.Firing) bool {
+	if f != nil && isOfErased(c.x, f) {
+		f = nil
+	}
 	if f != nil {
 		f.Lineage = lineageOf(c.x, f, c.trigger.Event)
 	}

@@ -26,7 +26,7 @@ func recordShapes() shapes {
 			files?:[FileRow] unseen?:int unseen_ids?:[string] gone?:[string]`,
 		"FileRow":  "id path version:int author",
 		"LeaseRef": "key generation:int",
-		"Entry": `key version:int rev:int deleted?:bool value?:any bytes:int author acting_for? loop? time:time t_ms:int source?
+		"Entry": `key version:int rev:int deleted?:bool erased?:bool value?:any bytes:int author acting_for? loop? time:time t_ms:int source?
 			summary? cites?:[string] generation?:int execution? late?:bool for_claim?:LeaseRef attachments?:[Attachment]`,
 		"Attachment":   "name size:int sha256 executable?:bool",
 		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool outdated?:bool",

@@ -395,6 +395,7 @@ export type Entry = {
   attachments?: Attachment[];
   cites?: string[];
   deleted?: boolean;
+  erased?: boolean;
   execution?: string;
   for_claim?: LeaseRef;
   generation?: number;
@@ -764,6 +765,7 @@ export type KeyVersion = {
   attachments?: Attachment[];
   cites?: string[];
   deleted?: boolean;
+  erased?: boolean;
   execution?: string;
   for_claim?: LeaseRef;
   generation?: number;
@@ -1578,6 +1580,7 @@ export type Selected = {
   attachments?: Attachment[];
   cites?: string[];
   deleted?: boolean;
+  erased?: boolean;
   execution?: string;
   for_claim?: LeaseRef;
   generation?: number;
@@ -1766,6 +1769,7 @@ export type TracedRecord = {
   attachments?: Attachment[];
   cites?: string[];
   deleted?: boolean;
+  erased?: boolean;
   execution?: string;
   for_claim?: LeaseRef;
   generation?: number;
@@ -2534,6 +2538,7 @@ export interface Answers {
     count?: number;
     deleted?: boolean;
     deleted_cause?: string;
+    erased?: boolean;
     execution?: string;
     for_claim?: LeaseRef;
     generation?: number;

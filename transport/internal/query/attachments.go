@@ -61,7 +61,9 @@ func readAttachments(b *state.Board, q *wirepb.AttachmentsQuery, answer *wirepb.
 	case why != "":
 		return refusal.BadField("ref", fmt.Sprintf("ref %+q: %s", refusal.Clip(q.Ref, 80), why), "give a key, or key@version")
 	case ref.Number > 0:
-		if e = b.EntryAt(ref.Key, ref.Number); e == nil || e.Deleted {
+		if e = b.HeaderAt(ref.Key, ref.Number); e.GetErased() {
+			return board.Erased(e)
+		} else if e == nil || e.Deleted {
 			return refusal.New(boardpb.Code_CODE_NOT_FOUND, "the board does not have "+q.Ref, "leave the version out to get the newest one")
 		}
 	case refused != nil: // the key was not found

@@ -35,7 +35,7 @@ func (x *index) record(all *records, d document) (r record, searched bool) {
 		if i, found := slices.BinarySearchFunc(all.files, binary.BigEndian.Uint64([]byte(id)), byNumber); found {
 			return record{file: all.files[i]}, !all.files[i].Deleted
 		}
-	} else if e := all.b.HeaderAt(name, d.version); e != nil {
+	} else if e := all.b.HeaderAt(name, d.version); e != nil && !e.Erased {
 		return all.recordOf(e, all.isCurrent(state.Ref{Key: name, Number: d.version}))
 	}
 	return r, false

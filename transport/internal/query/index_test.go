@@ -187,7 +187,7 @@ func (w *searchWalk) inLoop() func(string, ...any) *boardpb.Result {
 	}
 }
 
-const frequentChanges = "append append append txn set set post post delete work work work rework retry retry reopen edit purge invalidate trigger say supersede " +
+const frequentChanges = "append append append txn set set post post delete work work work rework retry retry reopen edit purge invalidate erase trigger say supersede " +
 	"file_create file_append file_rename file_delete compact phase"
 const rareChanges = "archive archive settings fork recreate restore restore snapshot snapshot"
 
@@ -234,6 +234,9 @@ func (w *searchWalk) change(kind string) *boardpb.Result {
 		key := w.key()
 		ref := fmt.Sprintf("%s@%d ", key, w.now().Key(key).NewestVersion()-w.Uint64N(2))
 		return w.do(`invalidate {ref: %q reason: "pool"}`, w.pick(ref+ref+state.MessageKey(message)))
+	case "erase":
+		key := w.key()
+		return w.do(`erase {targets: "%s@%d"}`, key, w.now().Key(key).NewestVersion()-w.Uint64N(3))
 	case "trigger":
 		return w.do(`trigger_add {name: "t%d" post: "claims/t%[1]d/" %s}`, w.IntN(5), w.pick(`on:"findings/*" on:"plan/*" on:"results/*/**"
 			on:"claims/*",event:TRIGGER_EVENT_DONE on:"findings/*",event:TRIGGER_EVENT_INVALIDATED on:"*",event:TRIGGER_EVENT_QUESTION`))

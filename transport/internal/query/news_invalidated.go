@@ -87,7 +87,8 @@ func (n news) writtenAfter(rev uint64) (refs []string, enough bool) {
 		if !enough && n.caller.wrote(e) {
 			refs = append(refs, state.EntryRef(&boardpb.Entry{Key: e.Key, Version: e.Version}))
 		}
-		return !enough && left > 0 && e.Kind != boardpb.Kind_KIND_INVALIDATE
+		mayHaveMarked := e.Kind == boardpb.Kind_KIND_INVALIDATE || e.Kind == boardpb.Kind_KIND_ERASE || e.Kind == boardpb.Kind_KIND_DELETE
+		return !enough && left > 0 && !mayHaveMarked
 	})
 	return refs, enough
 }

@@ -132,6 +132,9 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			Attachments: item.Result.GetAttachments(), InputAttachments: item.Input.GetAttachments(), Gaps: lineage.Gaps(l),
 			InputMark: markInItem(b, item.Input), ResultMark: markInItem(b, item.Result), Sums: insight.SumsOf(b, l.Key),
 		}
+		if item.InputGone {
+			row.InputMark = markOfRef(b, versionRef(l.Key, l.PostedVersion)) // it says if the input was erased
+		}
 		if len(row.InputAttachments) > 0 {
 			row.InputRef = versionRef(l.Key, item.Input.Version)
 		}

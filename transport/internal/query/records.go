@@ -118,13 +118,18 @@ func (s *records) recordOf(e *boardpb.Entry, current bool) (r record, searched b
 // spared versions: those that have left the key's history, but are kept because an item refers to them.
 func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Entry, each func(r record, searched bool) bool) (more bool) {
 	visit := func(among state.Entries, place int, current bool) bool {
-		among.ReadHeader(place, e)
+		if among.ReadHeader(place, e); e.Erased {
+			return true
+		}
 		r, searched := s.recordOf(e, current)
 		r.among, r.place = among, place
 		return each(r, searched)
 	}
 	space, versions := s.b.Schema().Find(key), k.SinceDelete()
-	firstCurrent := versions.Len() - k.Items(space).Len()
+	firstCurrent := versions.Len()
+	if items := k.Items(space); items.Len() > 0 {
+		firstCurrent = versions.Find(items.Version(0))
+	}
 	more = true
 	if from == 0 && (space == nil || space.Mode != boardpb.Mode_MODE_APPEND) {
 		spared := s.b.SparedVersions(key, k.NewestVersion())

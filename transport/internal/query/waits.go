@@ -209,6 +209,9 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 	default:
 		row.Status, row.Reason = l.Status().Word(), board.FailureOf(l)
 	}
+	if a.Status == boardpb.Awaited_STATUS_INVALIDATED && l.GetLineage().GetResultErased() {
+		row.Reason = marktext.ResultErased
+	}
 	if p.query.WithoutDone && row.Status == "done" {
 		return true
 	}
@@ -237,6 +240,8 @@ func (p *waitsPage) addValues(row *wirepb.AwaitedRow, inputRef string) {
 	}
 	switch {
 	case row.ResultRef == "":
+	case b.HeaderByRef(row.ResultRef).GetErased():
+		row.Unreadable = "its result " + row.ResultRef + " was erased"
 	case result == nil:
 		row.Unreadable = "its result " + row.ResultRef + " has been deleted"
 	case !b.Scope().Reaches(result.Key):

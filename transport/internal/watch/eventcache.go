@@ -76,7 +76,7 @@ func (t *encodedEvent) matches(e *boardpb.Event, hasEntry, values bool) bool {
 // get a new pointer at each read, and so miss the cache.
 func (t *eventCache) of(e *boardpb.Event, key *state.Key, values bool, mark *boardpb.Mark) *encodedEvent {
 	// retained means that the watcher wants the value, and the board still has that version.
-	retained := key.Retains(e.Version)
+	retained := key.Retains(e.Version) && !key.IsErased(e.Version)
 	place := &t[(e.Rev+uint64(e.Sub))%eventCacheSize]
 	if last := place.Load(); last != nil && mark == nil {
 		if m := last.Value(); m != nil && m.matches(e, retained, values) {

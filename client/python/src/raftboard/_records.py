@@ -194,6 +194,7 @@ class Entry(Record):
     author: str
     time: str
     deleted: bool = False
+    erased: bool = False  # An operator has erased its value. `deleted` is set too.
     summary: str = ""
     source: str = ""
     cites: list[str] = field(default_factory=list, hash=False)

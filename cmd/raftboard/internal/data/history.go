@@ -121,7 +121,9 @@ func addVersion(rows *spool.Rows, e *boardpb.Entry, mark *boardpb.Mark) error {
 		return rows.Add(render.From(jsonform.MarkedEntry(e, mark)), fmt.Sprintf("%s@%d", e.Key, e.Version))
 	}
 	value := string(e.Value)
-	if e.Deleted {
+	if e.Erased {
+		value = "(erased)"
+	} else if e.Deleted {
 		value = "(deleted)"
 	}
 	cells := []string{cli.Num(e.Version), cli.Num(e.Rev), render.Time(e.WallMs), e.Author, cli.Num(uint64(len(e.Value))), e.Loop, e.Source,
