@@ -230,6 +230,8 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 		return loopStatus(b, q.LoopStatus, answer)
 	case *wirepb.ReadRequest_View:
 		return viewFor(ctx, b, actor, request.Loop, q.View, answer)
+	case *wirepb.ReadRequest_Erasure:
+		return readErasure(b, actor, q.Erasure, answer)
 	case *wirepb.ReadRequest_Diff:
 		return diff(b, q.Diff, answer)
 	default:

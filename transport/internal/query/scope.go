@@ -106,6 +106,8 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 	case *wirepb.ReadRequest_Describe, *wirepb.ReadRequest_LoopStatus, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Endings, *wirepb.ReadRequest_News,
 		*wirepb.ReadRequest_Find, *wirepb.ReadRequest_Triggers:
 		return keys()
+	case *wirepb.ReadRequest_Erasure: // readErasure checks the targets first, and then asks what the command would
+		return keys()
 	}
 	return board.Reach{Board: request.Board, Whole: true}
 }

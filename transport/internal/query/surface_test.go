@@ -12,7 +12,7 @@ import (
 // SPEC X-9: a query that belongs to a surface is refused by a board without it. Left are those that
 // tell of the board as a whole, or of records of every surface.
 func TestEveryQueryBelongsToASurfaceThatABoardCanBeWithout(t *testing.T) {
-	free := strings.Fields("events describe stats boards loop_status trace who_read why executions endings news who find triggers")
+	free := strings.Fields("events describe stats boards loop_status trace who_read why executions endings news who find triggers erasure")
 	queries := (&wirepb.ReadRequest{}).ProtoReflect().Descriptor().Oneofs().ByName("query").Fields()
 	for i := range queries.Len() {
 		request := &wirepb.ReadRequest{}
