@@ -12,7 +12,7 @@ import (
 // refusal of such a message, and the warning about prose that only looks like a marker.
 
 // FieldUncounted begins Result.Field if some markers of a message have no effect. Result.Got then holds the Uncounted flags below.
-const FieldUncounted = "uncounted"
+const FieldUncounted = state.FieldUncounted
 
 // UncountedField lists the ignored words in a Result.Field, so that the answer to a retry can name them too.
 func UncountedField(words []string) string {
@@ -72,6 +72,8 @@ func whyIgnored(word string) string {
 	switch word {
 	case "!propose", "!support", "!defer":
 		return "needs a #topic directly after it"
+	case state.ErasedText:
+		return "had no effect"
 	case "!refute":
 		return "needs a #topic and a ^N as its grounds"
 	case "!supersede":

@@ -16,12 +16,13 @@ import (
 const (
 	FieldDependencies = "dependencies"
 	FieldExpected     = "expected"
-	FieldPhases       = "phases"
+	FieldPhases       = state.FieldPhases
 	FieldInputs       = "inputs"
 	FieldVersionRead  = "version_read"
 	FieldNoConflict   = "no_conflict"
 	FieldConflicts    = "conflicts"
 	FieldDecided      = "decided"
+	FieldErasedBase   = "erased_base"
 )
 
 // constant: the operations that package phase applies.
@@ -295,6 +296,10 @@ func someKeys(keys []string) string {
 }
 
 func explainOverlap(r *boardpb.Result) (message, hint string) {
+	if r.Field == FieldErasedBase {
+		return fmt.Sprintf("%s was erased after you read version %d, and is at version %d", r.Key, r.YourVersion, r.Version),
+			fmt.Sprintf("discard what you read; to begin anew, write with version_read %d", r.Version)
+	}
 	both := "keys that you changed"
 	if len(r.Overlap) > 0 { // given again: the list of then is not kept
 		both = someKeys(r.Overlap)

@@ -19,14 +19,12 @@ func fileRef(number uint64) state.Ref {
 func (e *eraser) file(name state.Ref) (finished bool) {
 	x := e.x
 	numbers, _ := x.FilesNamed(name.Key)
-	for i, number := range numbers {
-		if i > 0 && x.Budget().Spent() {
-			return false
-		}
+	for _, number := range numbers {
 		ref := fileRef(number)
-		if !e.uses(ref) {
+		if e.mustEnd() || !e.uses(ref) {
 			return false
 		}
+		e.hasMoved = true
 		e.tally.Purged++
 		e.tally.PurgedBytes += x.EraseFile(number)
 		x.EraseTraces(ref)

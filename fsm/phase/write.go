@@ -145,8 +145,12 @@ func pass(x *state.Txn, p *boardpb.Phase, key string) (*boardpb.Phase, uint64, *
 func merge(x *state.Txn, p *boardpb.Phase, o *boardpb.PhaseWrite, out *boardpb.Result) (current, changes object, r *boardpb.Result) {
 	newest, read := x.PhaseData(p.Id, p.Version), x.PhaseData(p.Id, o.GetVersionRead())
 	c := compare(newest, read, p.Version, o)
-	madeFromErased := read.GetErased() && read != newest // it may repeat what was erased
-	if len(c.overlap) > 0 || madeFromErased {
+	if read.GetErased() && read != newest { // the patch may repeat what was erased
+		r = conflict(p, newest, o.GetVersionRead(), nil)
+		r.Field = board.FieldErasedBase
+		return nil, nil, r
+	}
+	if len(c.overlap) > 0 {
 		return nil, nil, conflict(p, newest, o.GetVersionRead(), c.overlap)
 	}
 	out.Merged, out.Theirs = len(c.theirs) > 0, few(c.theirs)

@@ -16,6 +16,9 @@ import (
 func blank(ev *boardpb.Event) (changed bool) {
 	changed = ev.IdempotencyKey != "" || ev.CallId != "" || ev.Label != ""
 	ev.IdempotencyKey, ev.CallId, ev.Label = "", "", ""
+	if ev.To != "" && ev.Surface == boardpb.Surface_SURFACE_TRANSCRIPT { // any word of a message counts as a name after an @
+		ev.To, changed = "", true
+	}
 	if ev.Reason != "" && !hasBoardsReason(ev) {
 		ev.Reason, changed = "", true
 	}

@@ -85,7 +85,7 @@ func clearedWith(k *boardpb.Kept) (subject uint32, ok bool) {
 	_, isMessage := MessageOf(k.Key)
 	_, isFile := FileOf(k.Key)
 	switch {
-	case subject == 0:
+	case subject == 0 && fieldWithoutQuote(k) == k.Field:
 		return 0, false
 	case k.Outcome != boardpb.Outcome_OUTCOME_OK: // its key may never have had a record, so no erasure would name it
 		return anySubject, true
@@ -154,6 +154,7 @@ func (x *Txn) clearHashes(at uint64, subject uint32) {
 		if k.BodyHash = nil; part != nil {
 			k.BodyHash = append(make([]byte, bodyPartBytes, keptHashBytes), part...)
 		}
+		k.Field = fieldWithoutQuote(k)
 		p := x.s.enc.packKept(b.name, k)
 		if loop, seq, inWindow := answerOf(id); inWindow {
 			x.account(b.window(at, loop).put(seq, p.text(), len(k.Steps), p.sum).sum, p.sum)
