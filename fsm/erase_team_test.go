@@ -11,6 +11,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/board"
+	"raftboard/fsm/erase"
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -45,6 +47,10 @@ func wantNoSecret(t testing.TB, v *state.View) {
 // eraseAll runs an erasure to its end, with a restore before each step, and calls between after each step but the last.
 func (r teamRig) eraseAll(target string, between func()) (total *boardpb.Tally, steps int) {
 	r.t.Helper()
+	preview, refused := erase.PreviewOf(r.board(), everyRole(), []string{target})
+	if refused != nil {
+		r.t.Fatal(refused)
+	}
 	c := r.command("op erase {targets: %q}", target)
 	for total = new(boardpb.Tally); steps == 0 || c.GetErase().From != ""; steps++ {
 		if steps > 0 && between != nil {
@@ -60,6 +66,9 @@ func (r teamRig) eraseAll(target string, between func()) (total *boardpb.Tally, 
 		total.Held += got.Tally.GetHeld()
 		c.GetErase().From = got.Key
 		r.settle()
+	}
+	if between == nil && !proto.Equal(total, preview.Tally) {
+		r.t.Errorf("erasing %s has counted %v, and its preview %v", target, total, preview.Tally)
 	}
 	everyBoardReplays(r.t, r.fsm.View())
 	return total, steps
@@ -173,10 +182,11 @@ func TestOnlyTheDigestsThatWereMadeFromAnErasedMessageLoseTheirHash(t *testing.T
 			}
 			want := map[uint64][]uint64{root: {thread, early, wide}, firstReply: {thread, early, wide}, laterReply: {thread}, plain: {late, wide}}[erased]
 			var named []uint64
-			for _, p := range r.board().DigestsOf(erased) {
-				named = append(named, p.Message.Sequence)
+			preview, _ := erase.PreviewOf(r.board(), everyRole(), []string{state.MessageKey(erased)})
+			for _, ref := range preview.Staying {
+				n, _ := state.MessageOf(ref)
+				named = append(named, n)
 			}
-			slices.Sort(named)
 			// Nothing tells any more which of the two threads had a first reply that archiving has removed.
 			if isArchived && erased == firstReply {
 				want = slices.Insert(want, 1, thread+1)
@@ -243,14 +253,40 @@ func TestAPhaseWithALongAuditIsErasedInStepsWithWhatIsWrittenMeanwhile(t *testin
 		t.Errorf("%v in %d steps", total, steps)
 	}
 	wantNoSecret(t, r.fsm.View())
-	var reasons []string
+	var uncounted []string
 	r.board().Audit(0, func(a *boardpb.AuditRecord) bool {
 		if a.Operation == boardpb.AuditOperation_AUDIT_OPERATION_WRITE && a.KeysOmitted != 1 {
-			reasons = append(reasons, a.String())
+			uncounted = append(uncounted, a.String())
 		}
 		return true
 	})
-	if reasons != nil {
-		t.Errorf("the audit no longer counts the keys of %s", strings.Join(reasons, "\n"))
+	if uncounted != nil {
+		t.Errorf("the audit no longer counts the keys of %s", strings.Join(uncounted, "\n"))
+	}
+}
+
+func TestTheHistoriesOfAnErasedFileAndPhaseKeepTheirNumbers(t *testing.T) {
+	t.Parallel()
+	r := newTeamRig(t)
+	r.must("phase.define p")
+	for version := range 2 {
+		r.must("file.append ~/x secret")
+		r.must(`phase.write p {"secret":%d} read=%[1]d`, version)
+	}
+	r.must("phase.lock p")
+	r.eraseAll("file:f-1", nil)
+	r.eraseAll("phase:p", nil)
+	list := func(page *board.VersionPage) (text string) {
+		for _, e := range page.Entries {
+			text += fmt.Sprintf("%d:%v%s ", e.Version, e.Erased, e.Value)
+		}
+		return text
+	}
+	ofFile, _ := board.FileHistory(r.board(), "f-1", 0, 0)
+	if got, want := list(ofFile), "3:true 2:true 1:true "; got != want {
+		t.Errorf("the file's history is %q, want %q", got, want)
+	}
+	if got, want := list(board.PhaseHistory(r.board(), "p", 0, 0)), "3:false{} 2:true 1:true "; got != want {
+		t.Errorf("the phase's history is %q, want %q", got, want)
 	}
 }

@@ -55,7 +55,7 @@ func resolveCites(x *state.Txn, cites []string) ([]string, *boardpb.Result) {
 		if ref.Number == 0 && live {
 			ref.Number = currentOf(x, ref, newest)
 		}
-		inRange := ref.Number > 0 && ref.Number <= newest && !x.IsSkipped(ref)
+		inRange := ref.Number > 0 && ref.Number <= newest && !x.IsSkipped(ref) && !isOfErasedFileOrPhase(x, ref)
 		was := inRange && (ref.Kind != state.RefKey || x.Before(ref.Key).Was(ref.Number))
 		if !was && !isRemovedSource(x, &ref) {
 			return nil, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: fmt.Sprintf("cites/%d", i), Key: ref.String(), Version: newest}
@@ -64,6 +64,18 @@ func resolveCites(x *state.Txn, cites []string) ([]string, *boardpb.Result) {
 	}
 	x.Cite(out)
 	return out, nil
+}
+
+// isOfErasedFileOrPhase tells whether a ref names such a version. Nothing would flag a record that cited it from now on.
+func isOfErasedFileOrPhase(x *state.Txn, ref state.Ref) bool {
+	switch ref.Kind {
+	case state.RefFile:
+		number, _ := state.ParseFileID(ref.Key)
+		return x.File(number).GetErased()
+	case state.RefPhase:
+		return x.PhaseData(ref.Key, ref.Number).GetErased()
+	}
+	return false
 }
 
 // newestOf is the newest version or generation a ref could mean, and whether one is current.

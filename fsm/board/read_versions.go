@@ -47,17 +47,16 @@ func FileHistory(b *state.Board, id string, limit uint32, before uint64) (*Versi
 		return nil, Explain(missingRecord(b, state.Ref{Kind: state.RefFile, Key: id}))
 	}
 	p := newVersionPage(limit, before)
+	isNewest := true
 	b.FileStates(number, func(f *boardpb.File) bool {
 		version := f.Version
-		if f.Deleted {
+		if f.Deleted && isNewest { // the earlier states of an erased file count as deleted too, and keep their numbers
 			version++ // as with a key, a deletion takes the number after that of the last text
 		}
+		isNewest = false
 		p.offer(version, func() *boardpb.Entry {
 			e := state.EntryOfFile(f)
-			e.Version, e.Summary, e.Deleted = version, f.Path, f.Deleted
-			if f.Erased {
-				e.Summary += " " + state.ErasedText
-			}
+			e.Version, e.Summary, e.Deleted, e.Erased = version, f.Path, f.Deleted, f.Erased
 			if !f.Deleted {
 				e.Value, _ = json.Marshal(f.Text) // every string can be encoded
 			}
@@ -76,7 +75,7 @@ func PhaseHistory(b *state.Board, id string, limit uint32, before uint64) *Versi
 			e := &boardpb.Entry{Key: state.PhaseKey(id), Version: d.Version, Value: d.Data, Author: d.Author, ActingFor: d.ActingFor,
 				Loop: d.Loop, TMs: d.TMs, WallMs: d.WallMs, Rev: d.Rev, Execution: d.Execution}
 			if d.Erased {
-				e.Value, e.Deleted, e.Summary = nil, true, state.ErasedText
+				e.Value, e.Deleted, e.Erased = nil, true, true
 			}
 			return e
 		})

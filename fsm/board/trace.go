@@ -95,9 +95,9 @@ func around(b *state.Board, from string, citesIt bool, neighbours func(ref strin
 // entryOf is the version of a key that a ref means, or why it cannot be shown.
 func entryOf(b *state.Board, ref state.Ref) (*boardpb.Entry, *boardpb.Result) {
 	if ref.Kind == state.RefFile {
-		if number, _ := state.ParseFileID(ref.Key); b.Today().File(number).GetErased() {
-			return nil, hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: ref.String(),
-				Message: ref.Key + " was erased, with all its versions"}, hint.New("{files-view} lists the files there are"))
+		number, _ := state.ParseFileID(ref.Key)
+		if f := b.Today().File(number); f.GetErased() && ref.Number <= f.Version { // what rests on it can still be traced
+			return &boardpb.Entry{Key: state.FileKey(number), Version: cmp.Or(ref.Number, f.Version), Deleted: true, Erased: true}, nil
 		}
 		if _, oldest := b.FileByRef(ref); ref.Number > 0 && ref.Number < oldest {
 			return nil, tooOld(state.Ref{Key: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), Number: ref.Number}, oldest)

@@ -184,10 +184,10 @@ func (b *Board) FileVersion(number, version uint64) (found *boardpb.File) {
 }
 
 // FileStates calls each for the states of a file that are kept, the newest first, until it answers false. The newest may be a
-// deletion, which has the version of the text that it has deleted. An erased file has only that state.
+// deletion, which has the version of the text that it has deleted.
 func (b *Board) FileStates(number uint64, each func(*boardpb.File) bool) {
 	f := b.Today().File(number)
-	if f == nil || !each(f) || f.Erased {
+	if f == nil || !each(f) {
 		return
 	}
 	b.FileChanges(func(c *boardpb.FileChange) bool {
