@@ -164,6 +164,7 @@ func (w *queueWalk) retryItems() {
 	if l := w.board().Lease(s.Pattern); l != nil && !l.Posted && slices.Contains(s.Statuses, l.Status()) {
 		items = append(items, &postedItem{key: l.Key}) // a key that was claimed without a post comes back if it is named
 	}
+	before := w.board().Rev()
 	got := w.dryAndForReal(s, &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: "again"}}}, nil)
 	if got.Tally == nil {
 		return
@@ -172,7 +173,7 @@ func (w *queueWalk) retryItems() {
 	for _, item := range items {
 		l := w.board().Lease(item.key)
 		isClaimable := l.State == boardpb.LeaseState_LEASE_STATE_FREE || l.State == boardpb.LeaseState_LEASE_STATE_HELD
-		isBack := isClaimable || l.Lineage.GetLacksInput() // the board parks such an item again after the retry
+		isBack := isClaimable || l.Lineage.GetLacksInput() && l.Rev > before // the board parks such an item again after the retry
 		if isBack && (!l.Posted || l.Retried.GetNote() == "again") {
 			back++
 		}
