@@ -71,6 +71,9 @@ func missing(b *state.Board, key string, k *state.Key, lease *boardpb.Lease) *bo
 		if callsEveryPurgeOld(b) {
 			r.Message += " long ago"
 		}
+		if space := b.Schema().Find(key); space != nil && space.GetKeepMs() > 0 {
+			r.Message = fmt.Sprintf("%s was never written, or it has expired by keep_ms, or it was purged or deleted", key)
+		}
 	}
 	if b.Past() {
 		r.Message = fmt.Sprintf("%s was not yet written at rev %d", key, b.Rev())
