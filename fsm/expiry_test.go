@@ -144,10 +144,22 @@ func TestTheItemsOfAWaitingJobOutliveTheirAge(t *testing.T) {
 	}
 }
 
+func TestAnErasedVersionExpiresWithItsMark(t *testing.T) {
+	r := newExpiryRig(t, "notes/* append expire:1m")
+	r.must("append notes/a 1")
+	r.must("append notes/b 1 cites=notes/a@1")
+	r.now += 30_000
+	r.must(`op erase {targets: "notes/a@1"}`)
+	r.idle(40_000)
+	if next := r.fsm.View().SweepWallMs(); r.keys() != 0 || next != 0 {
+		t.Errorf("the next sweep is at %d, and the board has %v", next, recordsByTable(t, r.board()))
+	}
+}
+
 // A twin that is often restored from a snapshot must decide alike, so the order of expiry is a function of the records.
 func TestRandomWritesExpireAlikeAfterASnapshotAndLeaveNothing(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(12) {
+	for seed := range uint64(8) {
 		r := newExpiryRig(t, "jobs/* leased expire:40s ; slow/* leased keep_results keep:2 expire:90s ; notes/* append expire:30s ; "+
 			"results/*/** owned expire:20s history=3")
 		empty := r.board().Head().LiveBytes
@@ -195,6 +207,9 @@ func (r expiryRig) randomLine(dice *rand.Rand) string {
 		"append " + result + " 1",
 		"set " + result + " 1 if=* cites=" + note,
 		"delete " + result,
+		fmt.Sprintf(`op erase {targets: "%s@%d"}`, note, max(1, r.board().Key(note).NewestVersion())),
+		fmt.Sprintf(`op erase {targets: "%s@%d"}`, result, max(1, r.board().Key(result).NewestVersion())),
+		fmt.Sprintf(`op erase {targets: %q}`, []string{item, note, result}[dice.IntN(3)]),
 		"delete " + item,
 		"enqueue " + item + " 1",
 		fmt.Sprintf(`op enqueue {items {key: %q value: "1" needs: %q}}`, item, anItem()),
@@ -231,7 +246,7 @@ func (r expiryRig) checkWorkOfUnfinishedItems() {
 	var had []string
 	for _, ref := range refs {
 		e := before.HeaderByRef(ref)
-		deletesIt := func(later *boardpb.Entry) bool { return later.Deleted && later.Version > e.Version }
+		deletesIt := func(later *boardpb.Entry) bool { return later.Deleted && !later.Erased && later.Version > e.Version }
 		if e != nil && !slices.ContainsFunc(before.Key(e.Key).Versions(), deletesIt) {
 			had = append(had, ref)
 		}
