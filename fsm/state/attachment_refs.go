@@ -65,9 +65,13 @@ func (b *board) refer(files []*boardpb.Attachment, sign int) {
 // hashOfReference cuts the size off a key of b.references.
 func hashOfReference(file string) string { return file[:len(file)-len(numberKey(0))] }
 
-func (b *board) refersTo(sha string) (refers bool) {
+// refersTo looks into the references of a board, which may be nil.
+func refersTo(references *numberMap, sha string) (refers bool) {
+	if references == nil {
+		return false
+	}
 	// The keys begin with the hash, so only the first key from sha on needs a look.
-	b.references.byKey.Ascend(sha, func(file string, _ uint64) bool { refers = hashOfReference(file) == sha; return false })
+	references.Ascend(sha, func(file string, _ uint64) bool { refers = hashOfReference(file) == sha; return false })
 	return refers
 }
 

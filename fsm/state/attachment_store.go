@@ -210,7 +210,7 @@ func (s *State) FileUsers(hashes []string) (users map[string][]string, complete 
 	users = make(map[string][]string, len(hashes))
 	for name, b := range s.boards { // the lists are sorted, so this order does not matter
 		for i := 0; i < len(hashes) && b.references.byKey.Len() > 0; i++ {
-			if sha := hashes[i]; b.refersTo(sha) {
+			if sha := hashes[i]; refersTo(&b.references.byKey, sha) {
 				if at, listed := slices.BinarySearch(users[sha], name); !listed {
 					users[sha] = slices.Insert(users[sha], at, name)
 				}
@@ -235,6 +235,15 @@ func (v *View) FileUsers() (users map[string][]string, complete bool) {
 	})
 	cluster := v.clusterBoard().published
 	return users, jobTable.in(cluster).len()+partTable.in(cluster).len() == 0
+}
+
+// UsesFile tells whether any board refers to a content.
+func (v *View) UsesFile(sha string) (uses bool) {
+	boardsOf(v).Scan(func(_ string, p *published) bool {
+		uses = refersTo(treesOf(&Board{published: p}).references, sha)
+		return !uses
+	})
+	return uses
 }
 
 func (v *View) clusterBoard() *Board {

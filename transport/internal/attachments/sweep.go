@@ -162,7 +162,7 @@ func (s *Service) deleteDiscarded(ctx context.Context, view *state.View, discard
 		errs := make([]error, len(batch))
 		// An upload that cannot be deleted must not keep the others from being deleted, so the errors are collected in errs.
 		_ = concurrent.Each(len(batch), callsAtOnce, func(i int) error {
-			errs[i] = s.removeUpload(ctx, place{batch[i].Owner, batch[i].Id}, batch[i].Sha256)
+			errs[i] = s.removeDiscarded(ctx, batch[i])
 			return nil
 		})
 		sweep := &boardpb.AttachmentSweep{}
@@ -180,6 +180,14 @@ func (s *Service) deleteDiscarded(ctx context.Context, view *state.View, discard
 		}
 	}
 	return failed
+}
+
+func (s *Service) removeDiscarded(ctx context.Context, u *boardpb.Upload) error {
+	at := place{u.Owner, u.Id}
+	if err := s.removeUpload(ctx, at, u.Sha256); err != nil || !u.Erased || at.owner != s.clusterID() {
+		return err
+	}
+	return s.Store.SyncRemovals(ctx, at.part("")) // the record goes next, and nothing would delete the bytes again
 }
 
 // copyLoop copies the files of restored boards, and those from before a recovery, under this cluster's prefix.
@@ -213,7 +221,8 @@ func (s *Service) copyRestored(ctx context.Context, view *state.View) (missing i
 		if !s.node().IsLeader() {
 			break
 		}
-		if s.node().View().StoredFile(file.Sha256).GetOwner() == s.clusterID() {
+		// A file that has been erased since the list was made must not come back as a copy.
+		if now := s.node().View(); now.StoredFile(file.Sha256).GetOwner() == s.clusterID() || !now.UsesFile(file.Sha256) {
 			continue
 		}
 		if err := s.copyHere(ctx, file); isLost(err) {

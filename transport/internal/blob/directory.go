@@ -111,6 +111,15 @@ func (d *directory) remove(_ context.Context, name string) error {
 	return err
 }
 
+// syncRemovals syncs the nearest directory that is left, since an empty one is removed too.
+func (d *directory) syncRemovals(dir string) error {
+	err := platform.SyncDirIfPossible(d.path(dir))
+	if errors.Is(err, fs.ErrNotExist) && dir != "." {
+		return d.syncRemovals(filepath.Dir(dir))
+	}
+	return err
+}
+
 // removeEmptyParent removes the directory of an object if it is empty. A bucket has no empty directories either.
 func (d *directory) removeEmptyParent(name string) {
 	if strings.Contains(name, "/") {

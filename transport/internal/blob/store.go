@@ -137,6 +137,15 @@ func (s *Store) List(ctx context.Context, dir string) ([]Object, error) {
 	return callInTime(ctx, s, func(ctx context.Context) ([]Object, error) { return s.backend.list(ctx, dir) })
 }
 
+// SyncRemovals keeps a power failure from bringing back what was removed from a directory. A bucket needs no such call.
+func (s *Store) SyncRemovals(ctx context.Context, dir string) error {
+	d, isDirectory := s.backend.(*directory)
+	if !isDirectory {
+		return nil
+	}
+	return s.do(ctx, func(context.Context) error { return d.syncRemovals(dir) })
+}
+
 // Remove deletes an object, if it exists.
 func (s *Store) Remove(ctx context.Context, name string) error {
 	return s.do(ctx, func(ctx context.Context) error { return s.backend.remove(ctx, name) })

@@ -10,7 +10,7 @@ import (
 
 func TestWarningsOfTheDiskBudgetNameTheBoardAndTheRemedy(t *testing.T) {
 	boards := []*wirepb.BoardRow{{Name: "many", LiveBytes: 1, MemoryBytes: 9}, {Name: "large", LiveBytes: 9, MemoryBytes: 1}}
-	nodes := []*wirepb.NodeState{{Name: "n2", Backups: &wirepb.BackupState{}}}
+	nodes := []*wirepb.NodeState{{Name: "n2", Backups: &wirepb.BackupState{EveryMs: 1000}}}
 	for _, c := range []struct {
 		source             string
 		budget, safe, used uint64
