@@ -49,7 +49,7 @@ func TestAScrubReachesValuesIndexesAttachmentsAndBackupsWhileAnOldViewIsHeld(t *
 			cfg.OpenStores, cfg.Attachments, cfg.Backups = node.OpenStores, "", transport.Backups{Every: time.Minute, Keep: 3}
 		}}), t.Context()
 		c.WaitReady()
-		cl, err := client.Dial(client.Config{Endpoints: []string{c.Addr(0)}, Dialer: c.Dial})
+		cl, err := client.Dial(client.Config{Endpoints: []string{c.Addr(0)}, Dialer: c.Dial, As: "ann"})
 		wantError(t, "dial", err, nil)
 		defer cl.Close()
 		b, dir := cl.Board("default"), c.Member(0).Dir
