@@ -111,7 +111,8 @@ func (c *Scrub) take() (p piece, found bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
-		if p, found = c.left.firstIn(extent{0, s.size}); !found { // Trim may have cut the rest off
+		p, found = c.left.firstIn(extent{0, s.size}) // Trim may have cut the rest off
+		if !found {
 			return piece{}, false
 		}
 		earlier, isEncrypted := s.encrypted.firstIn(p.extent)

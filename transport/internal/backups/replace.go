@@ -119,7 +119,8 @@ func (s *Schedule) removeOlder(ctx context.Context, point uint64) error {
 
 func (s *Schedule) emptyBefore(ctx context.Context, point uint64) (err error) {
 	s.held = holding{} // a file may have been replaced under its name
-	if s.held = s.listHolding(ctx); s.held.unlisted {
+	s.held = s.listHolding(ctx)
+	if s.held.unlisted {
 		return fmt.Errorf("the files in %s cannot be listed", s.Dir)
 	}
 	if ctx.Err() != nil { // a header that was not read must not count as an old one

@@ -66,7 +66,8 @@ func (m *machine) restart() {
 	ctx, cancel := context.WithCancel(m.t.Context())
 	var running sync.WaitGroup
 	m.schedule = &Schedule{Every: every, Keep: m.keep, Compress: m.compress, Fingerprint: m.fingerprint, Dir: m.dir, Logger: hclog.NewNullLogger()}
-	if m.schedule.FormerDir = m.formerDir; m.isOff {
+	m.schedule.FormerDir = m.formerDir
+	if m.isOff {
 		m.schedule.Every, m.schedule.Keep = 0, 0
 	}
 	running.Go(func() { m.schedule.Run(ctx, m, m.name, m.cluster) })
