@@ -56,7 +56,7 @@ func (i *inflight) wait(ctx context.Context) {
 
 // errorOrAbandoned is future.Error, but returns raft.ErrRaftShutdown once ended is closed. Raft has a field
 // for that and leaves it unset in the future of an entry, so whoever waited for an abandoned one would wait for ever.
-func errorOrAbandoned(future raft.ApplyFuture, ended chan struct{}) error {
+func errorOrAbandoned(future raft.Future, ended chan struct{}) error {
 	if v := reflect.ValueOf(future); v.Kind() == reflect.Pointer {
 		v.Elem().FieldByName("ShutdownCh").Set(reflect.ValueOf(ended))
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"io"
 
 	"github.com/hashicorp/raft"
@@ -25,14 +26,29 @@ func (n *Node) matchSnapshotEnd(request any) any {
 	if !followsSnapshot || n.history.stored(end.index) != nil {
 		return r
 	}
-	// If the log goes on after the snapshot in an older term, those entries never committed. The request then stays as it is, and
-	// clearDivergentLog removes them at the next start.
-	if next := n.history.stored(end.index + 1); next == nil || next.Term < end.term {
-		return r
-	}
 	matched := *r
 	matched.PrevLogEntry, matched.PrevLogTerm = 0, 0
 	return &matched
+}
+
+// dropContradictedLog empties a log whose entry at the end of an installed snapshot is not the snapshot's. Nothing from there on
+// can ever commit. Raft would compare the next append with that entry, refuse it, and get the same snapshot for ever (RAFT P4).
+func (n *Node) dropContradictedLog(end snapshotEnd) error {
+	if ours := n.history.stored(end.index); ours == nil || ours.Term == end.term {
+		return nil
+	}
+	next := n.history.stored(end.index + 1)
+	first, firstErr := n.cachedLog.FirstIndex()
+	last, lastErr := n.cachedLog.LastIndex()
+	if err := errors.Join(firstErr, lastErr); err != nil {
+		return err
+	}
+	if err := n.cachedLog.DeleteRange(first, last); err != nil || next == nil {
+		return err
+	}
+	// Raft still believes in the deleted entries, until it finds one that differs from the leader's. So the first of them stays,
+	// without its data, which may hold text that has been erased since.
+	return n.cachedLog.StoreLog(&raft.Log{Index: next.Index, Term: next.Term, Type: raft.LogNoop})
 }
 
 // withoutSnapshotted shortens an append that begins where this node has cut its log, to the entries after its snapshot. A leader

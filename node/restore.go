@@ -127,6 +127,9 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 			Hint: "start the node again: at its start it empties such a log, and then it catches up; nothing acknowledged is lost"})
 	}
 	if known && w.n.opened.Load() { // raft's main goroutine waits for this call, so it appends nothing meanwhile
+		if err := w.n.dropContradictedLog(snapshotEnd{index, opened.term}); err != nil {
+			return err
+		}
 		return dropReplacedLog(w.n.cachedLog, index)
 	}
 	return nil

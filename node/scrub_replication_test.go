@@ -128,6 +128,36 @@ func TestScrubsDoNotMakeAFollowerStartOver(t *testing.T) {
 	})
 }
 
+// P4b: a deposed leader has entries that never committed, up to the snapshot of its successor's scrub or beyond it.
+func TestAScrubStartsNoLoopOfSnapshotsOnADeposedLeader(t *testing.T) {
+	t.Parallel()
+	for uncommitted := 1; uncommitted <= 9; uncommitted++ {
+		synctest.Test(t, func(t *testing.T) {
+			var link linkFaults
+			c := nodetest.Start(t, nodetest.Options{Wrap: link.wrap})
+			old := scrubbable(c)
+			time.Sleep(3 * time.Second) // the founders' records
+			c.Isolate(old.Index)
+			for range uncommitted {
+				old.Node.Library().Apply([]byte(secret), time.Second)
+			}
+			next := c.WaitLeader(old.Index).Node
+			point := askForScrub(t, next)
+			time.Sleep(time.Minute) // an append that waits for the old leader would cut its tail off
+			c.Heal()
+			awaitScrub(t, c, point)
+			c.WaitSame()
+			if old.Died() != nil || old.Disk.Holds(secret) {
+				t.Fatalf("with %d entries it stopped with %v; they stay: %v", uncommitted, old.Died(), old.Disk.Holds(secret))
+			}
+			c.Crash(old.Index)
+			c.Restart(old.Index)
+			mustPropose(t, next, create("after"))
+			c.WaitSame()
+		})
+	}
+}
+
 func TestAScrubbedNodeStillStopsRatherThanGiveUpCommittedEntries(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

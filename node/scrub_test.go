@@ -265,6 +265,23 @@ func TestAScrubThatFailsSaysWhyAndIsTriedAgain(t *testing.T) {
 	})
 }
 
+func TestANodeWhoseDiskFailsInTheSnapshotOfAScrubCanBeClosed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, nodetest.Options{})
+		leader := scrubbable(c)
+		follower := c.Members[(leader.Index+1)%3]
+		askForScrub(t, leader.Node)
+		c.WaitSame()
+		c.Isolate(follower.Index) // so that its next write is the snapshot
+		follower.Disk.Fail(errors.New("broken"))
+		c.Eventually("it stops", func() bool { return follower.Died() != nil })
+		if !strings.Contains(follower.Died().Error(), "snapshot") {
+			t.Errorf("it stopped with %v", follower.Died())
+		}
+	})
+}
+
 func TestAScrubWaitsForAReaderOfAnOldSnapshotUntilItStops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -223,7 +223,7 @@ func (n *Node) takeSnapshot(trailing uint64) error {
 	}
 	before := n.space.snapshotted.Load()
 	n.space.optionalSnapshot.Store(true)
-	err := n.raft.Snapshot().Error()
+	err := errorOrAbandoned(n.raft.Snapshot(), n.raftEnded) // an error of the disk ends the goroutine that would answer
 	n.space.optionalSnapshot.Store(false)
 	if err != nil {
 		n.space.snapshotted.Store(before)

@@ -37,7 +37,7 @@ type monotonic struct{ raft.LogStore }
 func (monotonic) IsMonotonic() bool { return true }
 
 // N14b: an ex-leader holds entries that never committed, and its successor has compacted past
-// them.
+// them. Only a log that raft empties by itself needs the restart.
 func TestP4AnInstallThatRepeatsItselfEndsTheProcessAndARestartHeals(t *testing.T) {
 	t.Parallel()
 	disks := openDirs(t, 3)
@@ -60,13 +60,13 @@ func TestP4AnInstallThatRepeatsItselfEndsTheProcessAndARestartHeals(t *testing.T
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				disks.t = t
-				installAgain(t, open())
+				installAgain(t, open(), name == "monotonic")
 			})
 		})
 	}
 }
 
-func installAgain(t *testing.T, stores func(int) node.Stores) {
+func installAgain(t *testing.T, stores func(int) node.Stores, repeats bool) {
 	var installs [3]atomic.Int32
 	c := nodetest.Start(t, nodetest.Options{Stores: stores, Configure: func(i int, cfg *node.Config) {
 		installs[i].Store(0)
@@ -102,10 +102,17 @@ func installAgain(t *testing.T, stores func(int) node.Stores) {
 	}
 	time.Sleep(time.Minute) // an append that waits for the old leader would cut its tail off
 	c.Heal()
-	c.Eventually("the old leader stops itself", func() bool { return old.Died() != nil })
-	saysAndHelps(t, old, "hashicorp/raft#697", "start the node again")
-	if n := installs[old.Index].Load(); n != 3 {
-		t.Errorf("%d installs, expected three", n)
+	wantInstalls := int32(1)
+	if repeats {
+		wantInstalls = 3
+		c.Eventually("the old leader stops itself", func() bool { return old.Died() != nil })
+		saysAndHelps(t, old, "hashicorp/raft#697", "start the node again")
+	} else {
+		mustPropose(t, next.Node, create("healed"))
+		c.WaitSame()
+	}
+	if n := installs[old.Index].Load(); n != wantInstalls {
+		t.Errorf("%d installs, expected %d", n, wantInstalls)
 	}
 	c.Crash(old.Index)
 	c.Restart(old.Index)
