@@ -32,6 +32,7 @@
 //   - Replication adapts to far and lagging peers (P1, P24, P27, P28, P32): transport.go, pipeline.go.
 //   - The stores stop the node when a disk fails (P3, P16 to P20, P31): storage.go, guards.go, stall.go.
 //   - Snapshots are taken, sent and installed (P4b, P4d, P22): snapwhen.go, snapsend.go, restore.go.
+//   - A scrub removes deleted text from the log and the snapshots (P42): scrub.go, scrub_when.go.
 //   - A start checks the data before raft sees it (P4c, P21): recovery.go.
 //   - Nodes found, join, leave and recover a cluster (P25, P26): bootstrap.go, membership.go, recovery_cluster.go.
 //   - Nodes notice differing states and lost commits, and stop: digest.go, recovery_lost_writes.go.
@@ -62,9 +63,9 @@
 //	intent.json        the members of a new cluster, accepted once (only on its founders)
 //	raft/log.db        the log where identity.json says boltdb
 //	raft/wal/          the log where it says wal: package wal
-//	raft/stable.db     current term and vote, bbolt
+//	raft/stable.db     current term and vote, and how far the node has scrubbed; bbolt
 //	raft/committed     the newest entry that the node applied; older binaries ignore it
-//	raft/snapshots/    the newest three snapshots, with checksums
+//	raft/snapshots/    the newest three snapshots, with checksums; two of one state after a scrub
 //	addresses.json     the address book of the transport
 //	access.json        where a command on this machine finds a node with TLS, and its certificate
 //	tls/               the authority and the certificate of a node that issues its own: package enroll

@@ -198,6 +198,7 @@ func TestAScrubbedClusterRestartsWithoutSendingSnapshots(t *testing.T) {
 		var wraps linkFaults
 		c := nodetest.Start(t, nodetest.Options{Wrap: wraps.wrap})
 		leader := scrubbable(c)
+		time.Sleep(10 * time.Second) // a single tick then follows the next command at once, and is in the scrub's snapshot
 		awaitScrub(t, c, askForScrub(t, leader.Node))
 		for _, i := range []int{(leader.Index + 1) % 3, (leader.Index + 2) % 3, leader.Index} {
 			c.Crash(i)
