@@ -27,6 +27,7 @@ declare global {
   type Trigger = http.Trigger;
   type KeyPage = { keys: KeyRow[] } & Answer<"listKeys", "next">;
   type Hits = Answer<"find">;
+  type Erased = http.Erased;
   type Trace = Answer<"getTrace">;
   /** The dashboard adds `error` to a failure. */
   type BoardEvent = http.Event & { error?: string };

@@ -163,6 +163,7 @@ function outage(error, last) {
 /** @param {{onRefused: (reason: string) => void}} props */
 function Dashboard({ onRefused }) {
   const navigations = useWindowEvent("hashchange");
+  const erasures = useWindowEvent("forget");
   const { board, screen, params } = currentRoute();
   const [dialog, showDialog] = useState(/** @type {DialogContent | undefined} */ (undefined));
   const [message, setMessage] = useState("");
@@ -220,9 +221,9 @@ function Dashboard({ onRefused }) {
     showDialog,
     tell: setMessage,
   };
-  // The key changes when the board is restored or created again, which makes the screen start afresh. The screen Connect is
-  // exempt, because it may be showing a new token that cannot be shown again.
-  const key = screen === "connect" ? board : `${board} ${counts?.incarnation}`;
+  // The key changes when the board is restored or created again, and after an erasure, which makes the screen start afresh. The screen
+  // Connect is exempt, because it may be showing a new token that cannot be shown again.
+  const key = screen === "connect" ? board : `${board} ${counts?.incarnation} ${erasures}`;
   const ready = screen === "cluster" ? cluster.data : counts && me;
   const trouble = error ?? meError ?? (screen === "cluster" ? cluster.error : undefined);
   /** @param {string} [outcome] */

@@ -7,7 +7,7 @@ const PAGE = 100;
 const LOOKUPS_AT_ONCE = 10;
 
 const items = "post claim reclaim release force_release lease_expired complete fail reopen park unpark cancel edit queue_set".split(" ");
-const writes = "set append delete expire invalidate persistent_conflict".split(" ");
+const writes = "set append delete expire erase invalidate persistent_conflict".split(" ");
 const phases = [
   ..."define lock unlock write complete reopen escalate resolve".split(" ").map((kind) => `phase_${kind}`),
   "execution_begin",

@@ -48,6 +48,9 @@ export function useWindowEvent(type) {
 
 export const refreshAll = () => dispatchEvent(new Event("refresh"));
 
+/** Makes the screen start afresh. After a mere refresh, a card would keep its old text if that can no longer be read. */
+export const forgetAll = () => dispatchEvent(new Event("forget"));
+
 /** @param {(signal: AbortSignal) => Promise<unknown>} task @param {unknown[]} inputs */
 function useRepeat(task, inputs, evenIfHidden = false) {
   const visibility = useWindowEvent("visibilitychange");

@@ -51,11 +51,11 @@ const signature = ({ matches }) =>
   matches.map(({ key, version, claim }) => [key, version, claim?.generation, claim?.status, claim?.standing]).join();
 
 /**
- * Whether a record may have been marked as wrong since `rev`. That changes the warnings on rows that otherwise stay the same.
+ * Whether a record may have been marked as wrong or erased since `rev`. That changes rows that otherwise stay the same.
  * @param {Get} get @param {number} rev @param {string[]} [keys]
  */
 const mayBeInvalidatedAfter = (get, rev, keys) =>
-  get("events", { pattern: keys, kind: "invalidate", from_rev: rev + 1, limit: 1 }).then(
+  get("events", { pattern: keys, kind: ["invalidate", "erase"], from_rev: rev + 1, limit: 1 }).then(
     ({ events }) => events.length > 0,
     () => true, // the board may no longer have those events
   );

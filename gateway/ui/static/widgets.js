@@ -20,7 +20,7 @@ const TONES = Object.entries({
   warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused rests_on_invalidated sources_unknown flagged held_up abandoned rests drains retrying ride-out looping outdated incomplete no_worker",
   bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected asking question backs_off slot_fails down full no_store not_shared wrong_store timed_out wrong_person missing",
   pending: "blocked waiting sleeping waited expected",
-  withdrawn: "cancelled cancel revoked",
+  withdrawn: "cancelled cancel revoked erase",
 });
 
 /** @param {string} word */

@@ -28,7 +28,7 @@ export const etagsOf = (items) => Object.fromEntries(items.map(({ key, etag }) =
 /** @param {ListedItem[]} items */
 export const keysOf = (items) => items.map(({ key }) => key);
 
-/** The keys are no links, because leaving the screen would close the dialog. @param {{items: ListedItem[]}} props */
+/** The keys are no links, because leaving the screen would close the dialog. @param {{items: {key: string}[]}} props */
 function KeyList({ items }) {
   const [shown, setShown] = useState(KEYS_SHOWN);
   const more = items.length - shown;
@@ -38,7 +38,7 @@ function KeyList({ items }) {
   </ul>`;
 }
 
-/** @param {ListedItem[]} items */
+/** @param {{key: string}[]} items */
 export const keyList = (items) => items.length > 0 && h(KeyList, { items });
 
 /** @param {string} heading @param {unknown[]} lines */

@@ -12,7 +12,7 @@ import { recordLink } from "./parts.js";
 const HITS_SHOWN = 20;
 const HITS_EVERY_MS = 10_000; // how often each result is checked for being outdated
 const MAX_QUERY_BYTES = 4096;
-const TEXT_CHANGES = "set append delete invalidate post edit complete reopen message supersede digest archive delivered".split(" ");
+const TEXT_CHANGES = "set append delete erase invalidate post edit complete reopen message supersede digest archive delivered".split(" ");
 const WORD = /([\p{L}\p{M}\p{N}]+)/u;
 
 /** @param {Get} get @param {Record<string, string>} params @returns {Promise<Hits>} */

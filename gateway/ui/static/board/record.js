@@ -1,4 +1,5 @@
 // One record in full: a version of a key, a message or a shared file. Its trace lists what it cites and what cites it.
+import { eraseAction } from "../actions/erase.js";
 import { mistake } from "../actions/fields.js";
 import { invalidateAction } from "../actions/invalidate.js";
 import { fileList } from "../attachments.js";
@@ -90,13 +91,18 @@ const ownCitations = ({ cites }) => html`<article>
   <small>To see what cites this record or to invalidate it, sign in with a token for the whole board.</small>
 </article>`;
 
+/** A shared file is erased only with all its versions. @param {Opened} record */
+const erasable = ({ ref }) => (ref.startsWith("file:") ? ref.replace(/@\d+$/, "") : ref);
+
 /** Gives the focus back to the link that opened the record. */
 const focusOpener = () => /** @type {HTMLElement | null} */ (document.querySelector("main .key[aria-current=true]"))?.focus();
 
 /** @param {{name: string, spaces: string[], invalidations: number}} props */
 export function RecordCard({ name, spaces, invalidations }) {
   const session = useSession();
-  const loaded = useLive((get) => readRecord(get, name, spaces), [name], { on: invalidations });
+  const read = useLive((get) => readRecord(get, name, spaces), [name], { on: invalidations });
+  const isGone = [400, 404, 410].includes(read.error?.status ?? 0); // it may have been erased, so its text must not stay on the screen
+  const loaded = isGone ? { error: read.error } : read;
   /** @param {Opened} record */
   const content = ({ ref, value, attachments, item }) => {
     const all = [valueBlock(value), fileList(ref, attachments)];
@@ -108,7 +114,7 @@ export function RecordCard({ name, spaces, invalidations }) {
       ${warnings(record)}${record.note && html`<p class="notice warn">${record.note}</p>`}
       ${record.summary && html`<b>${visible(record.summary)}</b>`}
       ${content(record)}
-      <div class="toolbar"><a href=${record.home[1]}>${record.home[0]}</a>${invalidateAction(record, session)}</div>
+      <div class="toolbar"><a href=${record.home[1]}>${record.home[0]}</a>${invalidateAction(record, session)}${eraseAction(erasable(record), session)}</div>
     </article>
     ${session.scope ? ownCitations(record) : h(Citations, { name: record.ref })}`;
   return html`<div class="record" ref=${useFocusOn(name)}>${card(

@@ -29,7 +29,7 @@ export function Board() {
   /** @type {Loaded<Answer<"listTriggers", "triggers">>} */
   const listed = useLive(async (get) => (hasTriggers ? get("triggers") : { triggers: [] }), [hasTriggers], { everyMs: pace.everyMs });
   // These events change the warnings on records whose own keys stay as they are, so the cards reload after each.
-  const invalidations = useChanges({ kind: ["invalidate", "supersede"], pattern: me?.keys });
+  const invalidations = useChanges({ kind: ["invalidate", "supersede", "erase"], pattern: me?.keys });
   /** @param {Answer<"getSchema">} settings */
   const content = ({ namespaces }) => {
     const spaces = namespaces.filter((space) => space.mode === "append").map((space) => space.pattern);

@@ -45,7 +45,7 @@ export function Inbox() {
   // `which` is "" on the tab of unread messages. The other tab lists all messages, from the first on.
   const from = which ? (after ?? "0") : undefined;
   // The page loads again whenever this text changes.
-  const on = `${useChanges({ kind: [...KINDS.messages, "invalidate"] })} ${session.unread}`;
+  const on = `${useChanges({ kind: [...KINDS.messages, "invalidate", "erase"] })} ${session.unread}`;
   /** @type {Loaded<Letters>} */
   const loaded = useLive((get) => get("inbox", { after: from, limit: PAGE }), [from], { on });
   const name = session.me?.principal;

@@ -1,6 +1,7 @@
 // The screen for one item or key: its state, run, waits, log, dependencies, versions, events and readers.
 import { itemActions } from "../actions/buttons.js";
 import { cancelChildrenAction } from "../actions/cancel.js";
+import { eraseAction } from "../actions/erase.js";
 import { itemMessageAction } from "../actions/messages.js";
 import { askList, asksOf } from "../asked.js";
 import { FilesOf, fileList } from "../attachments.js";
@@ -225,12 +226,13 @@ function Readers({ name }) {
 const runCard = (claim) => h(RunCard, { claim, actions: ["cancelled", "done"].includes(claim.status) && cancelChildrenAction(claim) });
 
 export function Item() {
+  const session = useSession();
   const {
     params: { key = "", before },
     counts,
     scope,
     asks,
-  } = useSession();
+  } = session;
   const filter = { pattern: key, kind: KINDS[""] };
   const state = useLive((get) => loadState(get, key), [key]);
   const { log, attempts } = useAttempts(state.data?.match?.claim);
@@ -241,6 +243,8 @@ export function Item() {
   const tail = useLive(async (get, previous) => withErrors(get, await readTail(get, filter, counts?.rev ?? 0, previous)), [key], {
     on: counts?.rev,
   });
+  // A deleted key matches nothing, but still has its versions.
+  const erasable = state.data?.match?.key ?? values.data?.versions.at(0)?.key;
   return show(
     state,
     ({ why, landings, match }) => html`
@@ -261,6 +265,7 @@ export function Item() {
             elsewhere("Input", versions, item?.input),
             pager("before", before, has_more && versions.at(-1)?.version),
           ]),
+          erasable && eraseAction(erasable, session),
         )}
         ${card("Why", whyList(why))}
       </div>

@@ -1,4 +1,5 @@
 // The screen Phases: a workflow's phases as a graph of their dependencies, with their conflicts and data.
+import { eraseAction } from "../actions/erase.js";
 import { conflictTable } from "../conflicts.js";
 import { KINDS } from "../feed.js";
 import { plural, visible } from "../format.js";
@@ -73,7 +74,8 @@ function graph(phases, conflicts, chosen) {
 /** @param {{phase: Phase}} props */
 function Details({ phase }) {
   const { id, version: newest } = phase;
-  const { version } = useSession().params;
+  const session = useSession();
+  const { version } = session.params;
   const name = `phase:${id}`;
   /** @type {Loaded<{data?: unknown, isHidden?: boolean}>} */
   const content = useLive(
@@ -87,18 +89,22 @@ function Details({ phase }) {
   /** @type {Loaded<Answer<"explainKey">>} */
   const why = useLive((get) => get(`why/${name}`), [id]);
   return html`<div class="columns">
-    ${card(id, [
-      facts({
-        Status: badge(phase.status),
-        "Newest version": newest,
-        Owner: phase.owner,
-        "Locked by": phase.locked_by,
-        Needs: refLinks(phase.dependencies?.map((other) => `phase:${other}`)),
-      }),
-      show(content, ({ data, isHidden }) =>
-        version && !isHidden ? h(OneVersion, { name, version, newest }) : html`<article>${valueBlock(data ?? {})}</article>`,
-      ),
-    ])}
+    ${card(
+      id,
+      [
+        facts({
+          Status: badge(phase.status),
+          "Newest version": newest,
+          Owner: phase.owner,
+          "Locked by": phase.locked_by,
+          Needs: refLinks(phase.dependencies?.map((other) => `phase:${other}`)),
+        }),
+        show(content, ({ data, isHidden }) =>
+          version && !isHidden ? h(OneVersion, { name, version, newest }) : html`<article>${valueBlock(data ?? {})}</article>`,
+        ),
+      ],
+      eraseAction(name, session),
+    )}
     <div>
       ${card(
         "Why",
@@ -111,7 +117,7 @@ function Details({ phase }) {
 
 export function Phases() {
   const chosen = useSession().params.phase;
-  const on = useChanges({ kind: [...KINDS.phases, "lease_expired"] });
+  const on = useChanges({ kind: [...KINDS.phases, "lease_expired", "erase"] });
   /** @type {Loaded<[Phase[], Conflict[]]>} */
   const loaded = useLive((get) => Promise.all([allPages(get, "phases", "phases"), allPages(get, "phase-conflicts", "conflicts")]), [], {
     on,

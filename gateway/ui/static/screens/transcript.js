@@ -1,4 +1,5 @@
 // The screen Transcript: the messages of one desk, which is a channel of the conversation, or of one thread.
+import { eraseAction } from "../actions/erase.js";
 import { KINDS } from "../feed.js";
 import { visible } from "../format.js";
 import { allPages, useChanges, useLive, useSession } from "../live.js";
@@ -10,10 +11,11 @@ import { age, badge, card, empty, flagBadges, html, pager, select, show, valueBl
 
 const PAGE = 50;
 
-/** @param {Message} m @param {boolean} isWanted Whether a link has led to this message. */
+/** @param {Message} m @param {boolean} isWanted Whether a link has led to this message. @param {Session} session */
 const message = (
   m,
   isWanted,
+  session,
 ) => html`<article class="message" key=${m.sequence} aria-current=${isWanted} tabindex=${isWanted ? -1 : undefined}>
   <span class="avatar" aria-hidden="true">${m.author.id[0]}</span>
   <header>
@@ -22,6 +24,7 @@ const message = (
     ${flagBadges({ superseded: m.superseded_by, archived: m.archived_by })}
     ${m.parent && html`<a href=${hrefOfMessage(m.parent)}>in reply to #${m.parent}</a>`}
     ${m.replies > 0 && html`<a href=${href("transcript", { desk: m.desk, thread: m.sequence })}>${m.replies} ${m.replies === 1 ? "reply" : "replies"}</a>`}
+    ${eraseAction(`msg:${m.sequence}`, session)}
   </header>
   ${warnings(m)}${valueBlock(m.content)}
 </article>`;
@@ -35,8 +38,9 @@ const notListed = (wanted) =>
 
 /** `wanted` is a message that the page must show. @param {{desk?: string, thread?: number | string, wanted?: number}} props */
 function Conversation({ desk: chosen, thread, wanted = 0 }) {
-  const { before } = useSession().params;
-  const on = useChanges({ kind: [...KINDS.messages, "invalidate"] });
+  const session = useSession();
+  const { before } = session.params;
+  const on = useChanges({ kind: [...KINDS.messages, "invalidate", "erase"] });
   /** @type {Loaded<string[]>} */
   const desks = useLive((get) => allPages(get, "transcript/desks", "desks"), [], { on });
   const desk = chosen ?? desks.data?.find((name) => name === "General") ?? desks.data?.[0] ?? "General";
@@ -52,7 +56,7 @@ function Conversation({ desk: chosen, thread, wanted = 0 }) {
       thread ? `Thread #${thread}` : "Newest first",
       show(page, ({ messages, truncation, oldest_included, before: found }) => [
         wanted > 0 && !messages.some((m) => m.sequence === wanted) && notListed(wanted),
-        (thread ? messages : messages.toReversed()).map((m) => message(m, m.sequence === wanted)),
+        (thread ? messages : messages.toReversed()).map((m) => message(m, m.sequence === wanted, session)),
         !messages.length && empty("There are no messages here."),
         pager("before", found ? String(found) : before, truncation !== "none" && oldest_included, { desk, thread, message: "" }),
       ]),
