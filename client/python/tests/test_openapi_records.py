@@ -28,6 +28,7 @@ PARSED = {
     raftboard.Bids: "getBids",
     raftboard.ConflictCheck: "detectConflict",
     raftboard.Entry: "getKey",
+    raftboard.Erased: "Erased",
     raftboard.Event: "FeedEvent EventPage",  # A watch gives each event a cursor of the form that its page has.
     raftboard.Expert: "Expert",
     raftboard.Hits: "find",

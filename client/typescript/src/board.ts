@@ -5,6 +5,7 @@ import { batches, itemJson } from "./backlog.js";
 import { currentAttempt } from "./context.js";
 import { readCounts } from "./counts.js";
 import { deleteMatching, warnOfKeysBelow } from "./deleting.js";
+import { awaitScrub, erase, scrub } from "./erase.js";
 import { failure, hasCode, Permanent, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
 import { isObject, refuseLostGetters } from "./getters.js";
@@ -606,6 +607,29 @@ export class Board {
   async retry(items: string | readonly string[], options: api.RetryOptions = {}): Promise<api.Steered> {
     refuseUnknownOptions("retry", options);
     return retry({ send: (...request) => this.#send(...request), warn: this.#session.warn }, items, options);
+  }
+
+  /**
+   * Removes records for good, in every mode and state, and stops their jobs. It takes an operator. A target is a pattern, a key,
+   * "KEY@VERSION", "msg:NUMBER", "file:PATH" or "phase:ID". Unless each matches something, it throws "not_found" and changes nothing.
+   *
+   * If a wait fails, the error's `details` have the `field` "unscrubbed", what was `erased`, and the nodes in `scrub.pending`.
+   */
+  async erase(targets: string | readonly string[], options: api.EraseOptions = {}): Promise<api.Erased> {
+    refuseUnknownOptions("erase", options);
+    return erase((...request) => this.#send(...request), targets, options);
+  }
+
+  /** Has the nodes remove from their disks what the boards no longer have, such as deleted or refused text. It throws as `erase` does. */
+  async scrub(options: api.ScrubOptions = {}): Promise<api.Scrub> {
+    refuseUnknownOptions("scrub", options);
+    return scrub((...request) => this.#send(...request), options);
+  }
+
+  /** Waits until all nodes have scrubbed their disks after an earlier `erase` or `scrub`. It throws as `erase` does. */
+  async awaitScrub(scrubPoint: number, options: api.AwaitScrubOptions): Promise<api.Scrub> {
+    refuseUnknownOptions("awaitScrub", options);
+    return awaitScrub((...request) => this.#send(...request), scrubPoint, options);
   }
 
   /**

@@ -139,6 +139,9 @@ export function isRateLimit(error: unknown): boolean {
   return error instanceof RaftboardError && error.details.status === 429;
 }
 
+/** The `field` of a wait that has ended while nodes had yet to scrub their disks. */
+export const UNSCRUBBED = "unscrubbed";
+
 /** Whether the same call may succeed later. */
 export function isTransient(error: unknown): boolean {
   return hasCode(error, "unavailable", "store_unavailable") || isRateLimit(error);

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { Access, setting } from "./access.js";
 import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
-import { failure, hasCode, isRateLimit, RaftboardError } from "./errors.js";
+import { failure, hasCode, isRateLimit, RaftboardError, UNSCRUBBED } from "./errors.js";
 import { mayBeFromOlderNode, withCommandsForRoom, withDeclaration, withHint, withPatternCall } from "./hints.js";
 import { decode, encode } from "./json.js";
 import { Members } from "./members.js";
@@ -287,7 +287,8 @@ export class Session {
 
   /** Whether a refusal ends the call. */
   #isFinal(refusal: RaftboardError, tries: Tries): boolean {
-    const { code } = refusal.details;
+    const { code, field } = refusal.details;
+    if (field === UNSCRUBBED) return true; // Every node would say the same of the others.
     if (isRateLimit(refusal) || WORTH_ANOTHER_NODE.includes(code)) return false;
     // Each node gets one try at reaching the attachment store.
     if (code === "store_unavailable") return this.#hasTriedEveryNode(tries);

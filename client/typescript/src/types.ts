@@ -269,6 +269,52 @@ export interface Steered
   left_alone: number;
 }
 
+export interface AwaitScrubOptions {
+  /** How long to wait until all nodes have scrubbed their disks. If one has not, the call throws "unavailable". */
+  waitMs: number;
+  signal?: AbortSignal;
+}
+
+export interface ScrubOptions extends Partial<AwaitScrubOptions> {
+  /** Each node also replaces its scheduled backups with a new one. That takes an operator of the whole cluster. */
+  backups?: boolean;
+}
+
+export interface EraseOptions extends ScrubOptions, CallOptions {
+  /** Only says what would be erased. */
+  dryRun?: boolean;
+}
+
+/** How far the nodes have scrubbed their disks. */
+export interface Scrub extends Pick<http.Scrub, "scrub_point"> {
+  /** The nodes that may still hold erased text. */
+  pending: Pick<http.PendingScrub, "node" | "why">[];
+  /** The scheduled backups that may hold it, and that nobody has asked to replace. */
+  older_backups: Pick<http.OlderBackups, "node" | "directory" | "files">[];
+}
+
+/** What an erasure has removed, or would remove. Each list has the first 100 entries. */
+export interface Erased extends Pick<http.Erased, "dry_run" | "bytes" | "matches" | "more_citing" | "scrub_point"> {
+  /** The keys, versions, messages, files and phases. */
+  records: number;
+  /** The other keys and versions with results or partial work of the items among them. */
+  results: number;
+  /** The attempts that were stopped. */
+  running: number;
+  /** The inputs that triggers had copied from them. */
+  copies: number;
+  /** The records that stay, although they cite those. */
+  citing: string[];
+  /** The other boards, such as forks, on which a target matches too. */
+  boards: string[];
+  /** The patterns of deeper keys that stay, such as "a/**" for the target "a". */
+  below: string[];
+  /** An earlier call had the same `idempotencyKey`. The counts include what it has erased, but the lists do not. */
+  replayed?: boolean;
+  /** It is there if the call has waited. */
+  scrub?: Scrub;
+}
+
 export interface SendOptions extends CallOptions {
   /** The number of the message that this one answers. Its author gets it too, so `to` may be []. */
   replyTo?: number;

@@ -28,6 +28,8 @@ export type Checks = [
   None<Misfits<api.ItemResult<unknown, unknown>, http.ItemResult>>,
   None<Misfits<api.Counts, With<http.Counts, "cancelled">>>, // The client fills in what the node leaves out.
   None<Misfits<api.Sent, With<http.Answers["sendMessage"], "absent">>>,
+  None<Misfits<api.Erased, http.Erased>>,
+  None<Misfits<api.Scrub, http.Scrub>>,
   None<Misfits<api.WaitRow, http.AwaitedItem>>,
   None<Misfits<api.TriggerChange, http.TriggerChange>>,
   None<Misfits<api.Trigger, http.Trigger>>,

@@ -19,6 +19,7 @@ from ._board import AsyncBoard
 from ._causes import Interrupted, PauseWorker, Permanent, RetryAfter, StopWork, Suspended
 from ._connect import connect, connect_async
 from ._deliberation import Bid, Bids, DigestPlan, Expert, Standing, Standings
+from ._erase import Erased, OlderBackups, PendingScrub, Scrub, Unscrubbed
 from ._errors import (
     Conflict,
     Error,
@@ -89,6 +90,7 @@ __all__ = [
     "ConflictCheck",
     "DigestPlan",
     "Entry",
+    "Erased",
     "Error",
     "Event",
     "Expert",
@@ -115,8 +117,10 @@ __all__ = [
     "NotDone",
     "NotFound",
     "NotGranted",
+    "OlderBackups",
     "PathLock",
     "PauseWorker",
+    "PendingScrub",
     "Permanent",
     "Phase",
     "PhaseConflict",
@@ -130,6 +134,7 @@ __all__ = [
     "Retried",
     "RetryAfter",
     "Rule",
+    "Scrub",
     "Sent",
     "SharedFile",
     "Standing",
@@ -145,6 +150,7 @@ __all__ = [
     "Unavailable",
     "UnknownOutcome",
     "Unlocked",
+    "Unscrubbed",
     "Wait",
     "WaitFailed",
     "WaitResults",

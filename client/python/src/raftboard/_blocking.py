@@ -272,6 +272,10 @@ class Board(Client):
     asked = _iterate(AsyncBoard.asked)
     answer = _call(AsyncBoard.answer)
 
+    erase = _call(AsyncBoard.erase)
+    scrub = _call(AsyncBoard.scrub)
+    await_scrub = _call(AsyncBoard.await_scrub)
+
     cancel = _call(AsyncBoard.cancel)
     retry = _call(AsyncBoard.retry)
     edit = _call(AsyncBoard.edit)

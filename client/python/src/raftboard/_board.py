@@ -8,6 +8,7 @@ from ._attachments import AttachmentCalls
 from ._batches import BatchCalls
 from ._client import not_constructed
 from ._deliberation import DeliberationCalls
+from ._erase import EraseCalls
 from ._errors import refused
 from ._guesses import checking_all_arguments
 from ._inbox import InboxCalls
@@ -31,6 +32,7 @@ from ._watch import AsyncWatch
 class AsyncBoard(
     KeyCalls,
     DeleteCalls,
+    EraseCalls,
     AttachmentCalls,
     TraceCalls,
     TriggerCalls,

@@ -14,6 +14,9 @@ from ._request import Request
 # If a lease ends for one of these causes, the worker halts its job. The values are the error messages.
 HALTS = {"cancelled": "{} was cancelled", "time_limit": "the attempt at {} exceeded its time limit"}
 
+# The `field` of a wait that has ended while nodes had yet to scrub their disks.
+UNSCRUBBED = "unscrubbed"
+
 
 class Error(Exception):
     """A call failed. Compare `code`, never the text. `json` is the whole problem document."""

@@ -24,6 +24,7 @@ from ._config import Config, check_header, read_token
 from ._credentials import NotPinned, ProfileTLS, check_cluster
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
 from ._errors import (
+    UNSCRUBBED,
     Error,
     Gone,
     NotDone,
@@ -359,7 +360,7 @@ class Call:
                 await self._move_on_after_error(node, error, rounds, began)
             else:
                 code = answer.get("code")
-                if not code:
+                if not code or answer.get("field") == UNSCRUBBED:  # Every node would say the same of the others.
                     return answer
                 pause = backoff(rounds) if ends_round else 0
                 if code == "too_large" and self._switch_to_smaller_body():
