@@ -56,14 +56,18 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 }
 
 // Keep saves done and the directory dir, which may be "", as [Lease.UploadResult] does after a failed upload. cause says why they
-// cannot be stored. Keep returns it, with the place of the output in front.
+// cannot be stored. Keep returns it, with the place of the output in front. It saves nothing if the item has been erased or removed.
 func (l *Lease) Keep(done Done, dir string, opts KeepOptions, cause error) error {
+	record, isGone := l.recordOrAbsence(context.WithoutCancel(l.Context()))
+	if isGone {
+		return cause
+	}
 	if w := l.loop.worker; w != nil {
 		w.stopIfKeptIsFull()
 	}
 	place := l.keptAt(opts)
 	out := kept.Output{Key: l.Key(), Task: l.taskHash(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
-		After: l.record(context.WithoutCancel(l.Context())).GetAfter(), Command: kept.Hash(opts.Command)}
+		After: record.GetAfter(), Command: kept.Hash(opts.Command)}
 	if refused := resultOf(cause); refused.GetCode() == boardpb.Code_CODE_TOO_LARGE {
 		isAboutResult := len(done.Result) > 0 && refused.GetGot() == uint64(len(done.Result)) // the refusal of a file may name no size
 		out.TooLarge = done.Draft == nil && isAboutResult

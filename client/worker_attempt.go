@@ -378,19 +378,25 @@ func (e explained) Unwrap() error { return e.kind }
 
 // record reads the board's record of a leased key. It returns nil if no answer comes soon.
 func (l *Lease) record(ctx context.Context) *boardpb.Lease {
+	record, _ := l.recordOrAbsence(ctx)
+	return record
+}
+
+// recordOrAbsence is record, and also tells whether the board has answered that it has none.
+func (l *Lease) recordOrAbsence(ctx context.Context) (_ *boardpb.Lease, isAbsent bool) {
 	ctx, cancel := transfer.WithTimeout(ctx, partingTime)
 	defer cancel()
 	got, _, err := l.loop.b.Get(ctx, l.Key(), ReadOptions{})
 	if !errors.Is(err, ErrNotFound) {
-		return got.GetLease()
+		return got.GetLease(), false
 	}
 	// A key that serves as a lock has a record but no value.
-	found, _, _ := l.loop.b.Leases(ctx, &wirepb.LeasesQuery{Pattern: l.Key(), Limit: 1, States: []boardpb.LeaseState{
+	found, _, err := l.loop.b.Leases(ctx, &wirepb.LeasesQuery{Pattern: l.Key(), Limit: 1, States: []boardpb.LeaseState{
 		boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_HELD,
 		boardpb.LeaseState_LEASE_STATE_DONE, boardpb.LeaseState_LEASE_STATE_PARKED,
 	}}, ReadOptions{})
 	if len(found.GetLeases()) == 0 {
-		return nil
+		return nil, err == nil
 	}
-	return found.Leases[0].GetLease()
+	return found.Leases[0].GetLease(), false
 }

@@ -95,3 +95,18 @@ func TestAWorkerThatStopsInAnOutageKeepsItsResult(t *testing.T) {
 		}
 	})
 }
+
+func TestTheLateOutputOfAnErasedItemIsNotKept(t *testing.T) {
+	withOwnTemp(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		err := b.Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			_, err := b.Erase(t.Context(), []string{l.Key()}, client.EraseOptions{})
+			mustBe(t, err, nil)
+			return l.UploadResult(ctx, client.Done{Result: []byte(`"secret"`)}, dirWith(t, ".env"), client.KeepOptions{}) // a hidden file is refused
+		})
+		mustBe(t, err, nil)
+		if left, _ := filepath.Glob(kept.Root() + "/*"); len(left) > 0 {
+			t.Errorf("%v is kept", left)
+		}
+	})
+}

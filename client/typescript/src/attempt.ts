@@ -297,6 +297,7 @@ export class Attempt {
       const mayBeStoredLater = error instanceof Permanent || error instanceof StopWork || isTransient(error);
       if (!mayBeStoredLater) throw error;
       const kept = new KeptOutput(this.lease.session, this.lease.grant);
+      if (!hasCode(error, "unavailable") && (await kept.isItemGone())) throw error; // In an outage, nobody could say.
       await kept.keep(result, this.#outputDir).catch((cause) => {
         if (cause instanceof StopWork) throw cause;
         this.lease.session.warn(`the output of ${this.lease.grant.key} could not be kept on this machine: ${cause}`);

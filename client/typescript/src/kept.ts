@@ -66,6 +66,13 @@ export class KeptOutput {
     await this.place.count(sizes.reduce((sum, [, size]) => sum + size, Buffer.byteLength(result.text)));
   }
 
+  /** Whether the board says that the item has been erased or removed. Its output must then not be kept. */
+  async isItemGone(): Promise<boolean> {
+    const query = { pattern: this.grant.key, state: ["held", "free", "parked", "cancelled", "done"], limit: 1 };
+    const answer = await this.session.send("GET", "claims", { ...BEST_EFFORT, query }).catch(() => undefined);
+    return answer?.claims.length === 0;
+  }
+
   /** Returns the kept result if the output is whole, and was made for the same task that this attempt has. */
   async find(): Promise<Encoded | undefined> {
     try {

@@ -309,7 +309,7 @@ async def store_outputs(
         if space.outputs and hold.halt() != "cancelled":
             # The files of `attach` are not kept, and may change. So in that case no completion is saved for reuse.
             _keep_outputs(hold, space.outputs, {} if attach else completion, hidden)
-            await _note_after(hold, run, error)
+            await _look_at_item(hold, run, error)
         raise
     return {"attachments": references(files)} if files else {}
 
@@ -322,7 +322,7 @@ async def keep_refused(hold: Hold, run: Runner, error: Error, completion: Object
     if has_worker and error.code in ("too_large", "limit_board_bytes", "limit_attachments"):
         with suppress(OSError):  # The refusal says more than a full disk would.
             _keep_outputs(hold, space.outputs or space.directory("out"), completion, hidden)
-            await _note_after(hold, run, error)
+            await _look_at_item(hold, run, error)
     elif space.worker and isinstance(error, Unavailable):
         keep_unanswered(hold, completion, hidden)
 
@@ -353,13 +353,22 @@ def _keep_outputs(hold: Hold, outputs: Path, completion: Object, hidden: Hidden)
         space.left_to_worker = True
 
 
-async def _note_after(hold: Hold, run: Runner, cause: BaseException) -> None:
-    """Save the item's `after` list with the kept output, so that a later attempt can tell whether it has changed."""
-    if hold.workspace.unstored and isinstance(cause, Exception) and not hold.loss():
-        with suppress(Error):
-            after = await run(_after_of(hold))
-            # If the lease was lost meanwhile, somebody may have edited the list since the job ran. So it is not saved.
-            hold.workspace.unstored[0].after = [] if hold.loss() else after
+async def _look_at_item(hold: Hold, run: Runner, cause: BaseException) -> None:
+    """Give up the output that is to be kept if its item has been erased or removed.
+
+    Otherwise save the item's `after` list with it, so that a later attempt can tell whether that has changed.
+    """
+    is_cut_off = hold.loss() and not hold.final_loss()
+    if not hold.workspace.unstored or not isinstance(cause, Exception) or is_cut_off:
+        return
+    with suppress(Error):
+        every_state = ("held", "free", "parked", "cancelled", "done")
+        rows = (await run(hold.session.send(get("claims", pattern=hold.name, state=every_state, limit=1))))["claims"]
+        if not rows:
+            hold.workspace.unstored = None
+        # After the end of the lease, somebody may have edited the list since the job ran. So it is not saved.
+        elif rows[0]["state"] == "held" and not hold.loss():
+            hold.workspace.unstored[0].after = rows[0].get("after", [])
 
 
 async def _after_of(hold: Hold) -> list[str]:
