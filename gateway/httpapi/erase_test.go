@@ -56,8 +56,8 @@ func TestARepeatedErasureGetsItsFirstCountsAtAnyNode(t *testing.T) {
 			first := c.call(200, "POST /erase", body, key).want(fmt.Sprintf(`{"records":%d,"replayed":null}`, records))
 			c.at(1).call(200, "POST /erase", body, key).wantHeader("Idempotent-Replayed", "true").
 				want(fmt.Sprintf(`{"records":%d,"bytes":%s,"scrub_point":%s,"replayed":true}`, records, first.text("bytes"), first.text("scrub_point")))
-			c.call(404, "POST /erase", body, key+" again")
 		}
+		c.call(404, "POST /erase", `{"targets":["claims/**"]}`, "Idempotency-Key: another")
 
 		c.post("later")
 		c.call(200, "POST /erase", `{"targets":["claims/**"],"backups":true}`, "Idempotency-Key: claims/**").want(`{"records":3000}`)
