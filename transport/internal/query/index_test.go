@@ -236,7 +236,8 @@ func (w *searchWalk) change(kind string) *boardpb.Result {
 		return w.do(`invalidate {ref: %q reason: "pool"}`, w.pick(ref+ref+state.MessageKey(message)))
 	case "erase":
 		key := w.key()
-		return w.do(`erase {targets: "%s@%d"}`, key, w.now().Key(key).NewestVersion()-w.Uint64N(3))
+		ref := fmt.Sprintf("%s@%d ", key, w.now().Key(key).NewestVersion()-w.Uint64N(3))
+		return w.do(`erase {targets: %q}`, w.pick(ref+ref+"file:"+path+" "+state.MessageKey(message)))
 	case "trigger":
 		return w.do(`trigger_add {name: "t%d" post: "claims/t%[1]d/" %s}`, w.IntN(5), w.pick(`on:"findings/*" on:"plan/*" on:"results/*/**"
 			on:"claims/*",event:TRIGGER_EVENT_DONE on:"findings/*",event:TRIGGER_EVENT_INVALIDATED on:"*",event:TRIGGER_EVENT_QUESTION`))
@@ -290,6 +291,9 @@ func (w *searchWalk) replace(kind string) *boardpb.Result {
 	case "fork":
 		if r := w.manage(`board_fork {from: %q name: "other" at_rev: %d}`, w.board, b.Rev()-w.Uint64N(3)); r.Code != 0 {
 			return r
+		}
+		for w.machine.View().Board("other").Unsettled() { // it flags what rests on erased records
+			w.apply(&boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})
 		}
 		defer w.manage(`board_delete {name: "other"}`)
 		w.manage(`board_delete {name: %q}`, w.board)
