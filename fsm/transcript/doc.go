@@ -1,6 +1,6 @@
 // Package transcript is the third system of a board: what is said on it, and by whom (SPEC §4).
 //
-// A message belongs to a desk, answers an earlier one or none, and is never changed. Its number
+// A message belongs to a desk, answers an earlier one or none, and changes only if it is erased. Its number
 // rises over all desks. A conversation is what is said on a desk, or under one message of it. Who
 // was shown how much of one is a watermark, and a delta is the rest. A digest is a message too: it is
 // shown in the place of others, and they stay until an operator archives them.

@@ -158,8 +158,11 @@ func (a *app) printReaders(w *wirepb.WhoReadAnswer, rev uint64) error {
 func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64, limit uint32) error {
 	e := t.GetEntry()
 	view := render.View{Table: &render.Table{Columns: render.Cols("WAY", "REF", "TIME", "AUTHOR", "STATE", "+REV", "+SOURCE")}}
-	view.Table.Row("this", versionRef(e.GetKey(), e.GetVersion()), render.Time(e.GetWallMs()), e.GetAuthor(),
-		because(jsonform.MarkWord(t.GetMark()), t.GetMark().GetInvalidation()), cli.Num(e.GetRev()), e.GetSource())
+	own := because(jsonform.MarkWord(t.GetMark()), t.GetMark().GetInvalidation())
+	if e.GetErased() { // it has no mark unless something rests on it
+		own = "erased"
+	}
+	view.Table.Row("this", versionRef(e.GetKey(), e.GetVersion()), render.Time(e.GetWallMs()), e.GetAuthor(), own, cli.Num(e.GetRev()), e.GetSource())
 	for _, row := range t.GetRows() {
 		way := fmt.Sprintf("rests on (%d)", row.GetDistance())
 		if row.GetCitesIt() {
@@ -206,7 +209,10 @@ func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64, limit uint32) error 
 
 // because adds the reason of an invalidation to the word for it.
 func because(word string, v *boardpb.Invalidation) string {
-	if v.GetReason() == "" {
+	switch {
+	case v.GetErased():
+		return "erased"
+	case v.GetReason() == "":
 		return word
 	}
 	return word + ": " + v.GetReason()
