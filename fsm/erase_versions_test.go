@@ -393,6 +393,85 @@ func TestWhatWasMadeFromAnErasedItemIsOutdated(t *testing.T) {
 	}
 }
 
+func TestAJobThatHasBegunWithAnErasedResultIsOutdated(t *testing.T) {
+	for _, link := range []string{`needs: "claims/part"`, `after: "claims/part"`, `after: "claims/pa*"`, "wait"} {
+		r := withParent(t, "")
+		if link == "wait" {
+			r.postChild("claims/part", "")
+			r.finishItem("claims/part")
+			r.wantWait(`items: "claims/part"`, "part:done7")
+		} else {
+			r.must("release claims/p gen=1")
+			r.must("enqueue claims/part 1")
+			r.must(`op edit_items {items {pattern: "claims/p"} %s}}`, strings.Replace(link, ":", " {keys:", 1))
+			r.finishItem("claims/part")
+			r.must("claim claims/p")
+		}
+		r.eraseAsPreviewed("claims/part")
+		r.must(`op complete {%s result: "1"}`, r.leaseOfParent())
+		if standing := lineage.StandingOf(r.board().Lease("claims/p")); standing != lineage.Outdated {
+			t.Errorf("%s: the result has the standing %v", link, standing)
+		}
+	}
+}
+
+func TestWhatCitesAnErasedRecordOfAnyKindIsFlagged(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.must(`op trigger_add {name: "t" post: "claims/answer-" on: "*" event: TRIGGER_EVENT_QUESTION}`)
+	r.must(`op post {content: "secret" no_parent: true to: "human"}`)
+	r.must(`op file_create {path: "/shared_memory/a.md" text: "secret"}`)
+	r.must(`op phase_define {phases {id: "p"}}`)
+	r.must(`op phase_write {phase: "p" patch: '{"a":"secret"}' version_read: 0 generation: %d}`, r.must(`op phase_lock {phase: "p"}`).Generation)
+	r.must(`set results/w1/gone "secret"`)
+	r.must(`set claims/a 1`)
+	r.must(`claim claims/a`)
+	for i, cited := range []string{"msg:1", "file:f-1@1", "phase:p@1", "lease:claims/a#1", "kv:results/w1/gone@1"} {
+		key, target := fmt.Sprint("facts/", i), strings.FieldsFunc(strings.TrimPrefix(cited, "lease:"), func(c rune) bool { return c == '@' || c == '#' })[0]
+		citing := fmt.Sprintf("%s@%d", key, r.must(`op append {key: %q value: "1" cites: %q}`, key, cited).Version)
+		if target == "kv:results/w1/gone" { // the erasure then only sets a mark
+			r.must(`op purge {pattern: "results/w1/gone" state: LEASE_STATE_DONE}`)
+		}
+		preview := r.eraseAsPreviewed(target)
+		b := r.board()
+		if rests := b.Mark(b.EntryByRef(citing)).GetRestsOn(); !slices.Equal(rests, []string{cited}) || !slices.Contains(preview.Staying, citing) {
+			t.Errorf("erase %s: %s rests on %v, and the preview names %v", target, key, rests, preview.Staying)
+		}
+		everyBoardReplays(t, r.fsm.View())
+	}
+	r.wantNoTextOf("secret")
+}
+
+// BenchmarkPreviewAndErase has 1,000 cited keys among others.
+func BenchmarkPreviewAndErase(b *testing.B) {
+	for _, records := range []int{25_000, 250_000} {
+		r := newRoomyQueue(b)
+		for i := range records {
+			r.must(`append facts/others/%d 1 cites=%s`, i, strings.Repeat("facts/others/0", min(i, 1)))
+		}
+		write := func() {
+			for i := range 1000 {
+				r.must(`append facts/acme/%d "secret"`, i)
+				r.must(`append facts/reports/%d 1 cites=facts/acme/%[1]d`, i)
+			}
+		}
+		write()
+		b.Run(fmt.Sprint("preview/", records), func(b *testing.B) {
+			for b.Loop() {
+				erase.PreviewOf(r.board(), everyRole(), []string{"facts/acme/*"})
+			}
+		})
+		r.eraseAll(nil, "facts/acme/*") // the first erasure indexes the feed
+		b.Run(fmt.Sprint("erase/", records), func(b *testing.B) {
+			for b.Loop() {
+				b.StopTimer()
+				write()
+				b.StartTimer()
+				r.eraseAll(nil, "facts/acme/*")
+			}
+		})
+	}
+}
+
 func TestAnErasedVersionLetsGoOfItsFiles(t *testing.T) {
 	r := newRoomyQueue(t)
 	r.must(`op trigger_add {name: "t" post: "claims/copy-" on: "facts/*"}`)

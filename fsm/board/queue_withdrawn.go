@@ -38,6 +38,8 @@ type Withdrawn struct {
 	MootDone, MootCancelled uint64
 	OutdatedJobs            uint64           // unfinished items
 	Remedy                  *boardpb.Wording // for the outdated and invalidated ones; nil if there are none
+
+	Erased uint64 // a part of Invalidated
 }
 
 // WithdrawnOf reads only the items that it counts. If the pattern is a key, the reader wants that very item, so it is never moot.
@@ -51,6 +53,9 @@ func WithdrawnOf(b *state.Board, p state.Pattern) (w Withdrawn) {
 		case !p.Match(key):
 		case standing == lineage.Invalidated:
 			w.Invalidated++
+			if l.Lineage.ResultErased {
+				w.Erased++
+			}
 			invalidated = cmp.Or(invalidated, l)
 		case standing == lineage.Outdated, standing == lineage.Moot && p.Literal():
 			w.Outdated++

@@ -31,6 +31,7 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	if e.refusal != nil {
 		return e.refusal
 	}
+	x.AnnounceMarks()
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: e.tally}
 	if e.at.stage != checking {
 		r.Version = x.MoveScrubPoint()

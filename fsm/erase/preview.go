@@ -41,11 +41,15 @@ func PreviewOf(b *state.Board, actor *boardpb.Actor, targets []string) (*Preview
 	return &Preview{Tally: p.tally, Matches: p.matches, Staying: p.stayingIn(b.Scope())}, nil
 }
 
-// MatchesAny tells whether one of some valid targets matches a record of a board.
+// MatchesAny tells whether one of some valid targets matches a record of a board that is not erased yet.
 func MatchesAny(b *state.Board, targets []string) bool {
 	return slices.ContainsFunc(targets, func(text string) bool {
 		t, _ := state.ParseTarget(text)
-		return newPreviewer(b, nil).target(t)
+		p := newPreviewer(b, nil)
+		if found := p.target(t); !found || t.IsPattern() {
+			return found
+		}
+		return p.tally.Purged > 0 || p.isUsed(selectRecord(t.Ref))
 	})
 }
 
@@ -165,7 +169,7 @@ func (p *previewer) goes(text string) bool {
 // isUsed tells whether an erasure would find a use of the selected refs.
 func (p *previewer) isUsed(s selection) (found bool) {
 	for ref := s.next(p.b, ""); ref != "" && !found; ref = s.next(p.b, ref) {
-		found = s.has(ref) && (s.only != "" || !p.b.Invalidation(ref).GetErased())
+		found = s.has(ref) && !p.b.Invalidation(ref).GetErased()
 	}
 	p.b.Firings(func(f *boardpb.Firing) bool {
 		found = found || s.has(f.Ref)
@@ -201,6 +205,10 @@ func (p *previewer) noteCiting(ref, citing string) {
 		p.noteGone(refOf(header))
 		p.tally.Withdrawn++
 		p.tally.Held += locksHeld(unfinishedItemOf(p.b, refOf(header)))
+		// The item stays, and the steps, logs and reasons of its attempts may quote the input.
+		if l := p.b.Lease(header.Key); len(l.GetPrevious()) > 0 || locksHeld(l) > 0 {
+			p.noteNear(state.Ref{Kind: state.RefKey, Key: header.Key}.String())
+		}
 	case p.mayRepeat(citing, header):
 		p.near[citing] = true
 	}

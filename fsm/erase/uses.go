@@ -61,9 +61,13 @@ func (e *eraser) uses(ref state.Ref) (finished bool) {
 	if !e.usesOf(selectRecord(ref)) {
 		return false
 	}
-	if ref.Kind == state.RefKey && ref.Number == 0 {
-		e.x.FlagUsersOfItem(ref.Key)
+	if isWholeKey := ref.Kind == state.RefKey && ref.Number == 0; !isWholeKey {
+		return true
 	}
+	if e.x.WithdrawFromRunningUsers(ref.Key, func(job string) bool { return !matchesAny(e.patterns, job) }) {
+		return false
+	}
+	e.x.FlagUsersOfItem(ref.Key)
 	return true
 }
 

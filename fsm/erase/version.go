@@ -109,5 +109,5 @@ func (p *previewer) version(ref state.Ref) (found bool) {
 		p.tally.PurgedBytes += p.b.ErasableBytes(ref.Key, ref.Number)
 		p.tally.Held += locksHeld(unfinishedItemOf(p.b, ref))
 	}
-	return hasText(header) || header.GetErased() || p.isUsed(selectRecord(ref))
+	return hasText(header) || header.GetErased() || p.isUsed(selectRecord(ref)) || p.b.Invalidation(ref.String()) != nil
 }

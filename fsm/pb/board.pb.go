@@ -638,7 +638,7 @@ const (
 	Kind_KIND_UNLOCK              Kind = 53 // for any cause; holder: whose lock it was
 	Kind_KIND_TRIGGER_ADD         Kind = 54 // key: the pattern of its items; reason: its name
 	Kind_KIND_TRIGGER_REMOVE      Kind = 55
-	Kind_KIND_ERASE               Kind = 56 // of a version, a message, a file or a phase; a whole key gets KIND_DELETE
+	Kind_KIND_ERASE               Kind = 56 // of a version, a message, a file or a phase; a whole key gets KIND_DELETE. Without a key: it only flagged others
 	Kind_KIND_EXPIRE              Kind = 58 // the appended entries of a key up to this version; a whole key gets KIND_DELETE
 	// notes
 	Kind_KIND_CONFLICT       Kind = 64

@@ -50,6 +50,44 @@ func (x *Txn) noteErasedIn(ref string) {
 	x.PutLease(l)
 }
 
+// AnnounceMarks ends a step of an erasure. A mark needs a rev, and readers of news look for an event. So if the step has set marks
+// and has no event of an erasure, it gets one without a key.
+func (x *Txn) AnnounceMarks() {
+	isErasure := func(ev *boardpb.Event) bool { return ev.Kind == boardpb.Kind_KIND_ERASE }
+	if len(markTable.staged(x).list) > 0 && !slices.ContainsFunc(x.events, isErasure) {
+		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_ERASE, Surface: boardpb.Surface_SURFACE_BOARD})
+	}
+}
+
+// WithdrawFromRunningUsers runs before an item is erased whole. A job that has begun with the item's result has no record of that
+// before it is done, and follow-ups find such a job only while the item is there. So if one of them stays, this flags the result and
+// returns true, and the item must be left to a later commit.
+func (x *Txn) WithdrawFromRunningUsers(key string, stays func(job string) bool) bool {
+	l := x.LeaseBefore(key)
+	if !isDone(l) || l.ResultRef == "" || l.Lineage.GetResultErased() || !x.hasRunningUser(l, stays) {
+		return false
+	}
+	if ref := keyRef(splitRef(l.ResultRef)); !x.IsFlaggedErased(ref) {
+		x.FlagErased(ref)
+	}
+	return x.Lease(key).Lineage.GetResultErased() // it is not if the board has lost the result
+}
+
+// hasRunningUser leaves out the items that come after a pattern, for which FlagUsersOfItem is enough.
+func (x *Txn) hasRunningUser(l *boardpb.Lease, test func(job string) bool) (found bool) {
+	for _, users := range [...]pairIndex{x.b.activeDependents(), &x.b.followers.pairs} {
+		found = found || x.walkKeys(users, l.Key, "", func(user string) bool {
+			return x.b.packedLease(user).status() != boardpb.ItemStatus_ITEM_STATUS_HELD || !test(user)
+		}) != ""
+	}
+	recordsOfItem(&x.b.suspend.waits.pairs, l.Key, func(job, wait string) bool {
+		x.s.budget.Spend(limits.KeyWork)
+		found = found || isAnswered(x.JobWait(job, wait)) && test(job) && !isDone(x.Lease(job))
+		return !found
+	})
+	return found
+}
+
 // FlagUsersOfItem runs before an item is erased whole. It flags the items that have begun with its result, also those that have
 // no record of that because they come after a large pattern. The item gets no mark, so nothing is left of it afterwards.
 func (x *Txn) FlagUsersOfItem(key string) {

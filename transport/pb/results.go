@@ -48,6 +48,7 @@ func (q *QueueAnswer) Lacking() (total uint64, statuses string) {
 	add(c.GetParked(), "parked")
 	add(c.GetCancelled()-w.GetMootCancelled(), "cancelled")
 	add(w.GetOutdated(), "outdated")
-	add(w.GetInvalidated(), "invalidated")
+	add(w.GetInvalidated()-w.GetErased(), "invalidated")
+	add(w.GetErased(), "erased")
 	return total, strings.Join(parts, ", ")
 }

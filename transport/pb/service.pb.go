@@ -7041,6 +7041,7 @@ type Withdrawn struct {
 	MootCancelled uint64      `protobuf:"varint,4,opt,name=moot_cancelled,json=mootCancelled,proto3" json:"moot_cancelled,omitempty"`
 	OutdatedJobs  uint64      `protobuf:"varint,5,opt,name=outdated_jobs,json=outdatedJobs,proto3" json:"outdated_jobs,omitempty"` // unfinished, and blocked because their saved steps are outdated
 	Remedy        *pb.Wording `protobuf:"bytes,6,opt,name=remedy,proto3" json:"remedy,omitempty"`                                  // for the outdated and invalidated ones
+	Erased        uint64      `protobuf:"varint,7,opt,name=erased,proto3" json:"erased,omitempty"`                                 // those of the invalidated ones whose results were erased
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7115,6 +7116,13 @@ func (x *Withdrawn) GetRemedy() *pb.Wording {
 		return x.Remedy
 	}
 	return nil
+}
+
+func (x *Withdrawn) GetErased() uint64 {
+	if x != nil {
+		return x.Erased
+	}
+	return 0
 }
 
 // Stranded are the ready items whose files no running worker can hold on its disk, and the items that wait for those.
@@ -14681,14 +14689,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\fask_again_ms\x18\x04 \x01(\x03R\n" +
 	"askAgainMs\x12/\n" +
 	"\x05queue\x18\x05 \x01(\v2\x19.raftboard.v1.QueueAnswerR\x05queue\x12/\n" +
-	"\x05stuck\x18\x06 \x01(\v2\x19.raftboard.v1.StuckAdviceR\x05stuck\"\xe7\x01\n" +
+	"\x05stuck\x18\x06 \x01(\v2\x19.raftboard.v1.StuckAdviceR\x05stuck\"\xff\x01\n" +
 	"\tWithdrawn\x12\x1a\n" +
 	"\boutdated\x18\x01 \x01(\x04R\boutdated\x12 \n" +
 	"\vinvalidated\x18\x02 \x01(\x04R\vinvalidated\x12\x1b\n" +
 	"\tmoot_done\x18\x03 \x01(\x04R\bmootDone\x12%\n" +
 	"\x0emoot_cancelled\x18\x04 \x01(\x04R\rmootCancelled\x12#\n" +
 	"\routdated_jobs\x18\x05 \x01(\x04R\foutdatedJobs\x123\n" +
-	"\x06remedy\x18\x06 \x01(\v2\x1b.raftboard.board.v1.WordingR\x06remedy\"H\n" +
+	"\x06remedy\x18\x06 \x01(\v2\x1b.raftboard.board.v1.WordingR\x06remedy\x12\x16\n" +
+	"\x06erased\x18\a \x01(\x04R\x06erased\"H\n" +
 	"\bStranded\x12\x14\n" +
 	"\x05items\x18\x01 \x01(\x04R\x05items\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +

@@ -119,14 +119,14 @@ func (n news) lost() (lost []*boardpb.Ended) {
 // newest version if somebody other than the caller wrote that after afterRev.
 func (n news) planChanges(each func(*boardpb.Entry) bool) {
 	going := true
-	visit := func(k *state.Key) bool {
+	visit := func(key string, k *state.Key) bool {
 		if k != nil && k.NewestRev() > n.afterRev {
-			e := k.Newest()
+			e := k.Top(n.b.Schema().Find(key))
 			going = n.caller.wrote(e) || each(e) // skips the caller's own writes
 		}
 		return going
 	}
-	if visit(n.b.Key("objective")) && visit(n.b.Key("plan")) {
-		n.b.Keys("plan/", func(key string, k *state.Key) bool { return strings.HasPrefix(key, "plan/") && visit(k) })
+	if visit("objective", n.b.Key("objective")) && visit("plan", n.b.Key("plan")) {
+		n.b.Keys("plan/", func(key string, k *state.Key) bool { return strings.HasPrefix(key, "plan/") && visit(key, k) })
 	}
 }

@@ -78,7 +78,7 @@ func (n news) noteUse(e *boardpb.Entry, afterRev uint64, usedIn map[string]strin
 }
 
 // writtenAfter lists the refs of the caller's writes after a rev. enough is true if the recent events reach back to that rev,
-// and none of them is an invalidation.
+// and none of them is an invalidation or an erasure.
 func (n news) writtenAfter(rev uint64) (refs []string, enough bool) {
 	left := recentEvents
 	n.b.PeekChangesBack(func(e *boardpb.Event) bool {
@@ -87,7 +87,7 @@ func (n news) writtenAfter(rev uint64) (refs []string, enough bool) {
 		if !enough && n.caller.wrote(e) {
 			refs = append(refs, state.EntryRef(&boardpb.Entry{Key: e.Key, Version: e.Version}))
 		}
-		mayHaveMarked := e.Kind == boardpb.Kind_KIND_INVALIDATE || e.Kind == boardpb.Kind_KIND_ERASE || e.Kind == boardpb.Kind_KIND_DELETE
+		mayHaveMarked := e.Kind == boardpb.Kind_KIND_INVALIDATE || e.Kind == boardpb.Kind_KIND_ERASE
 		return !enough && left > 0 && !mayHaveMarked
 	})
 	return refs, enough

@@ -54,7 +54,7 @@ func queueOf(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirep
 	}
 	pattern, _ := state.ParsePattern(q.Pattern)
 	if w := counted.withdrawn; w != (board.Withdrawn{}) {
-		out.Withdrawn = &wirepb.Withdrawn{Outdated: w.Outdated, Invalidated: w.Invalidated, MootDone: w.MootDone, MootCancelled: w.MootCancelled,
+		out.Withdrawn = &wirepb.Withdrawn{Outdated: w.Outdated, Invalidated: w.Invalidated, Erased: w.Erased, MootDone: w.MootDone, MootCancelled: w.MootCancelled,
 			OutdatedJobs: w.OutdatedJobs, Remedy: proto.CloneOf(w.Remedy)}
 	}
 	isOneItem := pattern.Literal() && out.Counts.Entries > 0 // no other item can come under its key

@@ -210,6 +210,9 @@ func (l *load) takeEntries(scan *historyScan, entries []*boardpb.Entry, marks []
 	}
 	for _, e := range entries {
 		scan.before = e.Version
+		if e.Erased { // the entries before it still count
+			continue
+		}
 		if e.Deleted {
 			return true
 		}

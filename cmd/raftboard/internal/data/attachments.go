@@ -43,7 +43,7 @@ func (a *app) versionsToFetch(ctx context.Context, b *client.Board, got *wirepb.
 	for {
 		marks := jsonform.MarksByRef(page.Marks)
 		for _, e := range page.Entries {
-			if e.Deleted {
+			if e.Deleted && !e.Erased {
 				return versions, nil
 			}
 			if len(e.Attachments) > 0 {
