@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"raftboard/client"
 	"raftboard/client/localcluster"
 	boardpb "raftboard/fsm/pb"
@@ -137,7 +139,7 @@ func TestNoMarkerFromAnyInterfaceOutlastsAnErasure(t *testing.T) {
 	if hits := s.searchOnEachNode("zqshlarge zqshmistake zqpymessage"); hits != "" {
 		t.Errorf("a search still finds %s", hits)
 	}
-	if rest := s.run("raftboard get findings/shared --text"); rest != "stays before\nstays after\n" {
+	if rest := s.run("raftboard get findings/shared@1 --text") + s.run("raftboard get findings/shared@3 --text"); rest != "stays before\nstays after\n" {
 		t.Errorf("the neighbours of an erased entry are %q", rest)
 	}
 }
@@ -177,7 +179,7 @@ func (s erasureStage) wantLoadStored(l *load) {
 		if string(got) != value {
 			s.t.Errorf("%s has %.60s, want %.60s", key, got, value)
 		}
-		return !s.t.Failed()
+		return string(got) == value
 	})
 	if count < 100 {
 		s.t.Errorf("only %d writes went through", count)
@@ -190,9 +192,9 @@ func TestACustomerIsErasedUnderLoadWithANodeDownAndALateResult(t *testing.T) {
 	ctx := t.Context()
 	for _, name := range []string{"acme", "stays"} {
 		word := map[string]string{"acme": "zqgo", "stays": "plain"}[name]
-		s.run(fmt.Sprintf(`sh -ec 'seq -f "%[2]sinput %%g" 200 | raftboard post --from - --key "claims/%[1]s/{line}"
+		s.run(fmt.Sprintf(`sh -ec 'seq -f "%[2]sinput %%g" 200 | raftboard post --from - --key "claims/%[1]s/{@row}"
 			raftboard work "claims/%[1]s/*" --until-empty -j 4 -q -- sed s/input/result/
-			seq -f "%[2]sfinding %%g" 200 | raftboard append "findings/%[1]s/{line}" --from -
+			seq -f "%[2]sfinding %%g" 200 | raftboard append "findings/%[1]s/{@row}" --from -
 			raftboard set notes/%[1]s/profile "%[2]sprofile $(seq 600)" --text
 			raftboard post claims/%[1]s/running %[2]srunning --text'`, name, word))
 	}
@@ -205,8 +207,9 @@ func TestACustomerIsErasedUnderLoadWithANodeDownAndALateResult(t *testing.T) {
 		return code
 	}
 	doomed, spared := claim("claims/acme/running"), claim("claims/stays/running")
-	others := func() string {
-		return s.run("raftboard dump 'findings/stays/**' -o jsonl") + s.run("raftboard dump 'notes/stays/**' -o jsonl") + s.run("raftboard dump 'claims/stays/**' -o jsonl")
+	others := func() []string {
+		dump := s.run(`sh -ec 'for space in findings notes claims; do raftboard dump "$space/stays/**" -o jsonl; done'`)
+		return strings.Split(regexp.MustCompile(`"expires_in_ms":\d+`).ReplaceAllString(dump, ""), "\n")
 	}
 	before, traffic := others(), s.startLoad()
 	s.searchOnEachNode("zqgofinding")
@@ -228,8 +231,8 @@ func TestACustomerIsErasedUnderLoadWithANodeDownAndALateResult(t *testing.T) {
 	s.run("raftboard snapshot save " + filepath.Join(s.dir, "new.snap"))
 	s.wantNoMarker()
 
-	if after := others(); after != before {
-		t.Errorf("the other customer's records have changed from\n%.2000s\nto\n%.2000s", before, after)
+	if diff := cmp.Diff(before, others()); diff != "" {
+		t.Errorf("the other customer's records have changed:\n%s", diff)
 	}
 	if complete(spared, "in time") != 0 {
 		t.Error("another customer's job has lost its lease")

@@ -1,4 +1,4 @@
-"""Writes markers, which are the words that begin with zq. It prints the records that the customer's patterns do not cover."""
+"""Writes markers, the words that begin with zq. It prints the records that the customer's patterns do not cover."""
 
 from contextlib import suppress
 
