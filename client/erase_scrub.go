@@ -100,7 +100,7 @@ func whyUnscrubbed(node *wirepb.NodeState, point uint64) string {
 	case state.Index < point:
 		return withFailure("it has yet to scrub its disk", state.Failure)
 	case state.Attachments > 0:
-		return withFailure("its store has yet to delete erased attachments", node.GetAttachments().GetDetail())
+		return withFailure("its store has yet to delete erased attachments, which wait for running uploads", node.GetAttachments().GetDetail())
 	}
 	return ""
 }

@@ -149,6 +149,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/concepts.md":        `posted claims/fruit.*done 1 `,
 		"docs/queue.md":           `purged 5 items`,
 		"docs/workers.md":         `work exited with 4`,
+		"docs/erasure.md":         `would erase 2 records.*erased 2 records`,
 		"docs/locks.md":           `src/parser is locked by ann`,
 		"docs/messages.md":        `message 3 from bob.*sent message 4`,
 	} {
