@@ -97,6 +97,7 @@ var textFates = map[fate]map[protoreflect.Name]string{
 		"Entry":            "key author acting_for loop cites execution chain",
 		"Event":            "author acting_for loop key to holder execution",
 		"Execution":        "id author acting_for",
+		"ExpirySweep":      "key",
 		"FailureStreak":    "worker pattern keys loop probe_key",
 		"File":             "path author acting_for loop execution other_author moved_from",
 		"FileSeen":         "loop",

@@ -62,9 +62,11 @@ func walkErasures(t *testing.T, seed uint64, seen map[string]int) {
 	if w.retains {
 		keep = "keep:2"
 	}
-	w.must("board.set default history=3 jobs/** leased %s ; copies/* leased ; notes/** shared ; facts/** append ; results/*/** owned", keep)
+	settings := w.command("board.set default history=3 jobs/** leased %s ; copies/* leased ; notes/** shared ; facts/** append ; results/*/** owned", keep)
+	settings.GetBoardSet().Settings.KeepLogs = new(true)
+	w.do(settings)
 	w.loop = w.do(on("w1", "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{TtlMs: 24 * 3600_000}}})).Loop
-	w.must(`op trigger_add {name: "wrote" on: "notes/*/0" post: "copies/w-"}`)
+	w.must(`op trigger_add {name: "wrote" on: "notes/**" post: "copies/w-"}`)
 	w.must(`op trigger_add {name: "done" on: "jobs/*/0" post: "copies/d-" event: TRIGGER_EVENT_DONE}`)
 	w.must(`op trigger_add {name: "parked" on: "jobs/**" post: "copies/p-" event: TRIGGER_EVENT_PARKED}`)
 	w.must(`op trigger_add {name: "wrong" on: "notes/**" post: "copies/i-" event: TRIGGER_EVENT_INVALIDATED}`)
@@ -172,7 +174,10 @@ func (w *eraseWalk) write() {
 	switch w.dice.IntN(6) {
 	case 0:
 		key = w.keyIn("facts", w.customer())
-		c = w.command("op append {key: %q value: %s %s}", key, w.json(key), w.oneOf("", fmt.Sprintf("cites: %q", w.keyIn("notes", w.customer()))))
+		c = w.command("op append {key: %q value: %s}", key, w.json(key))
+		if cited := w.keyIn("notes", w.customer()); len(w.board().Key(cited).NewestHeader().GetSource()) > 0 {
+			c.GetAppend().Cites = []string{cited}
+		}
 	case 1:
 		c = w.command("op invalidate {ref: %q reason: %q}", key, w.marker(key))
 	case 2:
@@ -321,8 +326,8 @@ func (w *eraseWalk) sendSteps(targets []string, jobsGoOn bool) (total *boardpb.T
 	w.isErasing = true
 	defer func() { w.isErasing = false }()
 	total = new(boardpb.Tally)
-	for from, steps := "", 0; steps < 5000; steps++ {
-		if steps%7 == 0 {
+	for from, steps := "", 0; steps < 1000; steps++ {
+		if steps%16 == 1 {
 			w.copyBoard()
 		}
 		c := w.command("op erase {}")
@@ -446,7 +451,10 @@ func (w *eraseWalk) wantNothingLeft(patterns []state.Pattern) {
 		return nil
 	})
 	for _, l := range postedItems(b) {
-		lacksNeed := slices.ContainsFunc(l.Needs, func(key string) bool { return !state.IsPrerequisite(b.Lease(key), l) })
+		lacksNeed := slices.ContainsFunc(l.Needs, func(key string) bool {
+			need := b.Lease(key)
+			return !state.IsPrerequisite(need, l) || need.ResultRef != "" && len(b.EntryByRef(need.ResultRef).GetValue()) == 0
+		})
 		if lacksNeed && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY {
 			w.t.Fatalf("an item is ready without its input: %v", l)
 		}

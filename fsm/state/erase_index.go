@@ -155,21 +155,17 @@ func workIn(pairs *stringSet, item, from string, each func(key string, version u
 // IsOnlyWorkFor tells whether a key is no item, and each of its versions was written for this one. A delete at its end does not
 // count. What this Txn staged does not show.
 func (x *Txn) IsOnlyWorkFor(item, key string) bool {
-	spared := 0
-	x.eachSpared(key, func(*packed) bool { spared++; return true })
-	return x.b.packedLease(key) == nil && isOnlyWork(&x.b.work.pairs, item, key, x.Before(key), spared)
+	return x.b.packedLease(key) == nil && isOnlyWork(&x.b.work.pairs, item, key, x.Before(key), x.eachSpared)
 }
 
 // IsOnlyWorkFor is that of a Txn.
 func (b *Board) IsOnlyWorkFor(item, key string) bool {
-	spared := 0
-	b.eachSpared(key, func(*packed) { spared++ })
-	return b.Lease(key) == nil && isOnlyWork(treesOf(b).work, item, key, b.Key(key), spared)
+	return b.Lease(key) == nil && isOnlyWork(treesOf(b).work, item, key, b.Key(key), b.eachSpared)
 }
 
-// isOnlyWork counts in the index, which is much faster than decoding the versions.
-func isOnlyWork(pairs *stringSet, item, key string, k *Key, spared int) bool {
-	others := len(k.versions) + spared
+// isOnlyWork only counts, and no further than the item's own versions. Thousands of items may have their results under one key.
+func isOnlyWork(pairs *stringSet, item, key string, k *Key, eachSpared func(string, func(*packed) bool)) bool {
+	others := len(k.versions)
 	if k.Deleted() {
 		others--
 	}
@@ -179,14 +175,10 @@ func isOnlyWork(pairs *stringSet, item, key string, k *Key, spared int) bool {
 		}
 		return found == key
 	})
+	eachSpared(key, func(*packed) bool { others++; return others <= 0 })
 	return others == 0
 }
 
-func (b *Board) eachSpared(key string, each func(*packed)) {
-	sparedTable.in(b.published).ascend(sparedPrefix(key), b.at, func(_ string, p *packed) bool {
-		if p.key() == key {
-			each(p)
-		}
-		return p.key() == key
-	})
+func (b *Board) eachSpared(key string, each func(*packed) bool) {
+	sparedTable.in(b.published).ascend(sparedPrefix(key), b.at, func(_ string, p *packed) bool { return p.key() == key && each(p) })
 }

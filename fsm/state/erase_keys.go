@@ -35,7 +35,7 @@ func (b *Board) ErasableKeyBytes(key string) (n uint64) {
 			n += p.entryBytes()
 		}
 	}
-	b.eachSpared(key, func(p *packed) { n += p.entryBytes() })
+	b.eachSpared(key, func(p *packed) bool { n += p.entryBytes(); return true })
 	if stored, _ := leaseTable.in(b.published).get(key, b.at); stored.now != nil {
 		n += leaseOverhead + listBytes(stored.now.lease())
 	}
@@ -45,38 +45,82 @@ func (b *Board) ErasableKeyBytes(key string) (n uint64) {
 // ShortenForErasure gives up the oldest versions of a key that has too many for one commit, and returns the bytes that this frees.
 // If it has given up any, the key is not yet short enough to be removed in this Txn.
 func (x *Txn) ShortenForErasure(key string) (freed uint64, isShort bool) {
-	k, most := x.Key(key), cmp.Or(x.s.budget.StepItems, versionsErasedPerStep)
-	if k == nil || len(k.versions) <= most {
-		return 0, true
+	most, before := cmp.Or(x.s.budget.StepItems, versionsErasedPerStep), x.head.liveBytes
+	isShort = !x.shortenSpared(key, most) && !x.shortenHistory(key, most)
+	return before - x.head.liveBytes, isShort
+}
+
+// shortenSpared drops so many of a key's spared versions if it has more, although items name them. It tells whether it has.
+func (x *Txn) shortenSpared(key string, most int) bool {
+	var oldest []*packed
+	input := x.Lease(key).GetPostedVersion() // the record of the key's own item says whether this has files
+	x.eachSpared(key, func(p *packed) bool {
+		if p, found := lookup(x, sparedTable, sparedKey(key, p.Version)); found && p.Version != input {
+			oldest = append(oldest, p)
+		}
+		return len(oldest) <= most
+	})
+	if len(oldest) <= most {
+		return false
 	}
-	next, before := newKey(k), x.head.liveBytes
-	x.eraseFilesOf(k.versions[:most])
-	for range most {
+	for _, p := range oldest[:most] {
+		x.eraseFilesOf(p)
+		x.loseResult(p)
+		x.head.removeVersion(p)
+		sparedTable.put(x, sparedKey(key, p.Version), nil, true)
+	}
+	return true
+}
+
+// shortenHistory is the same for the key's history. The versions that items name are spared.
+func (x *Txn) shortenHistory(key string, most int) bool {
+	k := x.Key(key)
+	if k == nil || len(k.versions) <= most {
+		return false
+	}
+	next := newKey(k)
+	for _, p := range k.versions[:most] {
+		x.eraseFilesOf(p)
 		x.dropOldest(key, next)
 	}
 	if slices.ContainsFunc(k.versions[:most], func(p *packed) bool { return p.Appended }) {
 		next.recheckAppended()
 	}
 	entryTable.put(x, key, next, false)
-	return before - x.head.liveBytes, false
+	return true
 }
 
-// eraseFilesOf also charges the work of giving up the versions.
-func (x *Txn) eraseFilesOf(versions []*packed) {
-	for _, p := range versions {
-		files := p.attachments()
-		x.s.budget.Spend(limits.ChangeWork + limits.ReadWork*len(files))
-		x.EraseFiles(files)
+// eraseFilesOf also charges the work of giving up the version.
+func (x *Txn) eraseFilesOf(p *packed) {
+	files := p.attachments()
+	x.s.budget.Spend(limits.ChangeWork + limits.ReadWork*len(files))
+	x.EraseFiles(files)
+}
+
+// loseResult runs before a version goes. If it is the result of an item that stays, the users of that item must not start without it.
+func (x *Txn) loseResult(p *packed) {
+	if p.lists&isForOtherKey == 0 {
+		return
+	}
+	if l := x.Lease(p.writtenFor()); l.GetResultRef() == pinOf(p.key(), p.Version) {
+		x.countGone(l)
+		x.recheckUsers(l.Key)
 	}
 }
 
 // EraseKey erases a key whose item, if it has one, is done or cancelled. remove must call Remove for it.
 func (x *Txn) EraseKey(key string, remove func()) {
-	if k := x.Key(key); k != nil {
-		x.eraseFilesOf(k.versions)
-		x.NoteLostResults(key)
+	erase := func(p *packed) bool {
+		x.eraseFilesOf(p)
+		x.loseResult(p)
+		return true
 	}
-	x.eachSpared(key, func(p *packed) bool { x.eraseFilesOf([]*packed{p}); return true })
+	if k := x.Key(key); k != nil {
+		for _, p := range k.versions {
+			erase(p)
+		}
+	}
+	x.eachSpared(key, erase)
 	x.EraseFilesOfReview(x.ItemReview(key))
 	x.eraseLogs(key)
 	l := x.Lease(key)
