@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"raftboard/fsm/erase"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -182,6 +183,32 @@ func TestAnErasureFindsTheWorkThatAnItemNoLongerLists(t *testing.T) {
 	}
 }
 
+func TestAnErasureFindsTheCopiesOfAResultThatWasPurgedWithItsItem(t *testing.T) {
+	t.Parallel()
+	for _, isOwed := range []bool{false, true} {
+		r := newBoardOfJobs(t)
+		r.must(`op trigger_add {name: "next" on: "jobs/a" post: "jobs/next/" event: TRIGGER_EVENT_DONE}`)
+		r.must("enqueue jobs/a 1")
+		r.must("claim jobs/a")
+		if isOwed {
+			r.must("board.set default max_board=20000 jobs/** leased ; facts/** append ; results/*/** owned")
+			r.fill()
+		}
+		r.must(`op complete {key: "jobs/a" generation: 1 result: "\"secret\"" results_key: "results/w1/a"}`)
+		r.must("board.set default max_board=10000 jobs/** leased ; facts/** append ; results/*/** owned") // the purge makes no room
+		r.must("purge jobs/a done")
+		if isPosted := len(postedItems(r.board())) > 0; isPosted == isOwed {
+			t.Fatalf("owed %v, and posted %v", isOwed, isPosted)
+		}
+		if preview, refused := erase.PreviewOf(r.board(), everyRole(), []string{"jobs/a"}); refused != nil || preview.Tally.Withdrawn != 1 {
+			t.Errorf("owed %v: the preview is %v, %v", isOwed, preview, refused)
+		}
+		if r.erases(nil, "jobs/a"); r.snapshotHas("secret") {
+			t.Errorf("owed %v: the copy is left", isOwed)
+		}
+	}
+}
+
 func TestAnErasureTakesTheChildrenThatAJobPostsBehindItsCursor(t *testing.T) {
 	t.Parallel()
 	r := newBoardOfJobs(t)
@@ -235,6 +262,20 @@ func TestAnErasureWorksOnAFullBoardWithoutTheSurfaceOfKeys(t *testing.T) {
 	r.mustAll([]*boardpb.Command{settings})
 	if cost := r.erases(nil, "jobs/a", "facts/*"); cost.keys != 2 {
 		t.Errorf("%d keys were erased, want 2", cost.keys)
+	}
+}
+
+func TestAnErasureWaitsForAnEditThatHoldsTheValueUnderHooks(t *testing.T) {
+	t.Parallel()
+	r := newBoardOfJobs(t)
+	r.postMany(1000, &boardpb.Item{Key: "jobs/%d"})
+	edit := r.command(`op edit_items {items {pattern: "jobs/*"} value: "\"secret\""}`)
+	edit.Hooked = &boardpb.Hooked{} // so the board stores the next step, and waits for its caller
+	r.apply(edit)
+	r.refuses(boardpb.Code_CODE_UNAVAILABLE, `op erase {targets: "jobs/*"}`)
+	r.now += 10_000
+	if r.erases(nil, "jobs/*"); r.snapshotHas("secret") {
+		t.Error("the value of the edit is left")
 	}
 }
 

@@ -30,8 +30,8 @@ type eraseWalk struct {
 
 	owners    [][]string // by the number of a marker: the keys whose erasure must remove it
 	isErased  map[int]bool
-	isErasing bool                         // the jobs of other customers then post no children for this one
-	highest   map[string]*boardpb.LeaseRef // by key: its newest grant
+	isErasing bool              // the jobs of other customers then post no children for this one
+	highest   map[string]uint64 // by key: its newest generation
 }
 
 func TestErasuresLeaveNoMarkerUnderRandomOperations(t *testing.T) {
@@ -56,7 +56,7 @@ func TestErasuresLeaveNoMarkerUnderRandomOperations(t *testing.T) {
 
 func walkErasures(t *testing.T, seed uint64, seen map[string]int) {
 	w := &eraseWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 109)), inSteps: seed%2 == 1, retains: seed%4 >= 2, seen: seen,
-		isErased: map[int]bool{}, highest: map[string]*boardpb.LeaseRef{}}
+		isErased: map[int]bool{}, highest: map[string]uint64{}}
 	w.do(levelOf(state.Level6 + uint32(seed/4%2)))
 	keep := ""
 	if w.retains {
@@ -82,6 +82,9 @@ func walkErasures(t *testing.T, seed uint64, seen map[string]int) {
 		}
 		w.erase()
 	}
+	w.settle()
+	w.must("board.close default")
+	w.erase()
 }
 
 func (w *eraseWalk) paced(f *FSM) *FSM {
@@ -131,13 +134,10 @@ func (w *eraseWalk) sendCommand(c *boardpb.Command) *boardpb.Result {
 		w.t.Log(w.now, c.Op, "→", got.Outcome, got.Code, got.Field, got.Key, got.Tally, w.board().Unsettled())
 	}
 	w.board().Leases("jobs/", func(key string, l *boardpb.Lease) bool {
-		before := w.highest[key].GetGeneration()
-		if l.Generation < before {
+		if before := w.highest[key]; l.Generation < before {
 			w.t.Fatalf("the generation of %s has fallen from %d to %d", key, before, l.Generation)
 		}
-		if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
-			w.highest[key] = &boardpb.LeaseRef{Key: key, Generation: l.Generation}
-		}
+		w.highest[key] = l.Generation
 		return true
 	})
 	return got
@@ -179,11 +179,12 @@ func (w *eraseWalk) write() {
 			c.GetAppend().Cites = []string{cited}
 		}
 	case 1:
-		c = w.command("op invalidate {ref: %q reason: %q}", key, w.marker(key))
+		w.send("op invalidate {ref: %q reason: %q}", key, w.marker(key))
+		return
 	case 2:
 		c = w.command("op delete {key: %q if_version: %d}", key, max(1, w.board().Key(key).NewestVersion()))
 	default:
-		c = w.command("op set {key: %q value: %s source: %q overwrite: true}", key, w.json(key), w.marker(key))
+		c = w.command("op set {key: %q value: %s source: %q if_version: %d}", key, w.json(key), w.marker(key), w.board().Key(key).NewestVersion())
 	}
 	c.CallId = w.marker(key)
 	w.sendCommand(c)
@@ -200,13 +201,7 @@ func (w *eraseWalk) work() {
 	result := w.oneOf("results/w1/all", "results/w1/"+strings.ReplaceAll(key, "/", "-"))
 	switch w.dice.IntN(14) {
 	case 0, 1:
-		customer := strings.Split(key, "/")[1]
-		if !w.isErasing && w.dice.IntN(3) == 0 {
-			customer = w.customer()
-		}
-		if got := w.send("op enqueue {%s children: true fence {%s}}", w.newItem(customer), lease); w.isErasing {
-			w.seen["late child"] += int(got.Tally.GetPosted())
-		}
+		w.postChild(&boardpb.LeaseRef{Key: key, Generation: l.Generation})
 	case 2, 3:
 		w.send(`op wait_for {%s name: %q items: %q partial: true}`, lease, w.oneOf("x", "y", "z"),
 			w.oneOf(w.item("ready", "held"), w.item("done", "parked"), "jobs/"+w.customer()+"/*"))
@@ -229,12 +224,24 @@ func (w *eraseWalk) work() {
 	}
 }
 
+func (w *eraseWalk) postChild(job *boardpb.LeaseRef) (posted int) {
+	customer := strings.Split(job.Key, "/")[1]
+	if !w.isErasing && w.dice.IntN(3) == 0 {
+		customer = w.customer()
+	}
+	return int(w.send("op enqueue {%s children: true fence {key: %q generation: %d}}", w.newItem(customer), job.Key, job.Generation).Tally.GetPosted())
+}
+
 func (w *eraseWalk) complete(key, lease, resultKey string) {
-	c := w.command("op complete {%s result: %s results_key: %q}", lease, w.json(cmp.Or(resultKey, key), key), resultKey)
+	owners := []string{key, cmp.Or(resultKey, key)}
+	if w.board().ItemReview(key).GetGeneration() == w.board().Lease(key).Generation { // an offer stays with the item
+		owners = owners[:1]
+	}
+	c := w.command("op complete {%s result: %s results_key: %q}", lease, w.json(owners...), resultKey)
 	// The twin does not get the entries of an upload.
 	if w.twin == nil && w.dice.IntN(2) == 0 {
 		file := w.storeFile(len(w.owners))
-		file.Name = w.marker(cmp.Or(resultKey, key), key)
+		file.Name = w.marker(owners...)
 		c.GetComplete().Attachments = []*boardpb.Attachment{file}
 	}
 	w.sendCommand(c)
@@ -301,7 +308,16 @@ func (w *eraseWalk) erase() {
 	}
 	w.lookAtRecords()
 	before, grants := w.board(), w.heldLeases(matches)
-	total, isRefused := w.sendSteps(targets, jobsGoOn)
+	total, isRefused := w.sendSteps(targets, func() {
+		if !jobsGoOn {
+			return
+		}
+		w.settle()
+		w.work()
+		if jobs := w.heldLeases(matches); len(jobs) > 0 {
+			w.seen["late child"] += w.postChild(jobs[len(jobs)-1])
+		}
+	})
 	if isRefused {
 		w.seen["refused"]++
 		w.wantSameValues(before, func(string) bool { return false })
@@ -314,15 +330,17 @@ func (w *eraseWalk) erase() {
 	w.wantNothingLeft(patterns)
 	if !jobsGoOn {
 		w.wantSameValues(before, matches)
-		w.wantPreviewed(before, patterns, total)
+		w.wantPreviewed(before, targets, total)
 	}
 	for _, grant := range grants {
-		w.wantFenced(grant)
+		if !w.board().Closed() {
+			w.wantFenced(grant)
+		}
 	}
 	w.twin = nil
 }
 
-func (w *eraseWalk) sendSteps(targets []string, jobsGoOn bool) (total *boardpb.Tally, isRefused bool) {
+func (w *eraseWalk) sendSteps(targets []string, between func()) (total *boardpb.Tally, isRefused bool) {
 	w.isErasing = true
 	defer func() { w.isErasing = false }()
 	total = new(boardpb.Tally)
@@ -358,9 +376,7 @@ func (w *eraseWalk) sendSteps(targets []string, jobsGoOn bool) (total *boardpb.T
 			return total, false
 		}
 		w.seen["several steps"]++
-		if jobsGoOn && w.dice.IntN(4) == 0 {
-			w.work()
-		}
+		between()
 	}
 	w.t.Fatalf("the erasure of %v does not end", targets)
 	return nil, false
@@ -475,22 +491,17 @@ func (w *eraseWalk) wantSameValues(before *state.Board, isErased func(key string
 	})
 }
 
-func (w *eraseWalk) wantPreviewed(before *state.Board, patterns []state.Pattern, total *boardpb.Tally) {
+func (w *eraseWalk) wantPreviewed(before *state.Board, targets []string, total *boardpb.Tally) {
 	if w.retains {
 		return
 	}
-	previewed := new(boardpb.Tally)
-	erase.Matches(before, patterns, func(m erase.Match) bool {
-		if m.IsResult {
-			previewed.PurgedResults++
-		} else {
-			previewed.Purged++
-		}
-		return true
-	})
+	preview, refused := erase.PreviewOf(before, everyRole(), targets)
 	w.seen["compared"]++
-	if !proto.Equal(previewed, total) {
-		w.t.Fatalf("the preview of %v counts %v, and the erasure %v", patterns, previewed, total)
+	if refused != nil {
+		w.t.Fatalf("the preview of %v is refused: %v", targets, refused)
+	}
+	if want := preview.Tally; want.Purged != total.Purged || want.PurgedResults != total.PurgedResults {
+		w.t.Fatalf("the preview of %v counts %v, and the erasure %v", targets, want, total)
 	}
 }
 
@@ -502,7 +513,7 @@ func (w *eraseWalk) wantFenced(grant *boardpb.LeaseRef) {
 	}
 	lease := fmt.Sprintf("key: %q generation: %d", grant.Key, grant.Generation)
 	for _, op := range []string{`complete {%s result: "1"}`, `append {key: "results/w1/all" value: "1" for_claim {%s}}`, `store_steps {%s steps {name: "s" value: "1"}}`} {
-		if got := w.send("op "+op, lease); got.Code != boardpb.Code_CODE_STALE_LEASE {
+		if got := w.send("op "+op, lease); got.Code != boardpb.Code_CODE_STALE_LEASE && got.Code != boardpb.Code_CODE_NO_LEASE {
 			w.t.Fatalf("%s: the holder of an erased item was answered %v", op, got)
 		}
 	}

@@ -27,6 +27,9 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		return board.BadErasureCursor()
 	}
 	e.patterns, e.records = sortTargets(o.Targets)
+	if e.at.stage != checking {
+		e.eraseTracesOfLostKeys(e.walk.resumed.rev)
+	}
 	finished := e.run()
 	if e.refusal != nil {
 		return e.refusal
@@ -37,6 +40,7 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		r.Version = x.MoveScrubPoint()
 	}
 	if !finished {
+		e.walk.stopped.rev = x.Head()
 		r.Key = e.at.String() + " " + e.walk.String()
 		x.NoteErasing(e.patterns)
 	}

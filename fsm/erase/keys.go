@@ -1,6 +1,8 @@
 package erase
 
 import (
+	"slices"
+
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -37,7 +39,7 @@ func (e *eraser) checkKeys() (finished bool) {
 	looksAtResults := func() bool { return isScoped && e.at.index == state.IndexOfWork }
 	isNeedless := func() bool { return e.at.matched&(1<<e.at.target) != 0 && !looksAtResults() }
 	return e.pass(isNeedless, func(key string) bool {
-		if e.at.index != state.IndexOfWaits || e.x.IsQuotedByWaits(key) {
+		if e.hasTextOf(key) {
 			e.at.matched |= 1 << e.at.target
 		}
 		if looksAtResults() {
@@ -45,6 +47,17 @@ func (e *eraser) checkKeys() (finished bool) {
 		}
 		return e.refusal == nil
 	})
+}
+
+// hasTextOf tells whether the cursor's index leads from a key to anything that is still to be erased.
+func (e *eraser) hasTextOf(key string) bool {
+	switch e.at.index {
+	case state.IndexOfWaits:
+		return e.x.IsQuotedByWaits(key)
+	case state.IndexOfCauses:
+		return len(e.copiedResults(key)) > 0
+	}
+	return true
 }
 
 // mayErase refuses the erasure unless the caller's credential covers a key that no target names.
@@ -68,16 +81,28 @@ func (e *eraser) eraseKeys() (finished bool) {
 
 func (e *eraser) visit(key string) (finished bool) {
 	switch e.at.index {
+	case state.IndexOfLeases, state.IndexOfVersions:
+		return e.key(key, &e.tally.Purged)
 	case state.IndexOfWork:
 		return e.resultsOf(key)
-	case state.IndexOfWaits:
-		if e.x.Lease(key) != nil { // it was posted behind the cursor, and goes in the next pass
-			e.at.hasErased = true
-			return true
-		}
+	}
+	if e.x.Lease(key) != nil { // it was posted behind the cursor, and goes in the next pass
+		e.at.hasErased = true
+		return true
+	}
+	if e.at.index == state.IndexOfWaits {
 		return e.x.EraseFromWaits(key)
 	}
-	return e.key(key, &e.tally.Purged)
+	return !slices.ContainsFunc(e.copiedResults(key), func(result state.Ref) bool { return !e.uses(result) })
+}
+
+// eraseTracesOfLostKeys is for the keys that retention or a purge has removed since the last step, before their turn had come.
+func (e *eraser) eraseTracesOfLostKeys(sinceRev uint64) {
+	e.x.RemovedSince(sinceRev, func(key string) {
+		if matchesAny(e.patterns, key) && e.x.Key(key) == nil {
+			e.x.EraseTraces(state.Ref{Kind: state.RefKey, Key: key})
+		}
+	})
 }
 
 // key erases a whole key with its item, and counts it. It does nothing if this step has erased the key already.
@@ -88,6 +113,10 @@ func (e *eraser) key(key string, count *uint64) (finished bool) {
 	}
 	e.at.hasErased = true
 	e.stop(x.Lease(key))
+	// The results go first. The board keeps some of them only for the item, and would drop those without a look at their uses.
+	if x.Lease(key) != nil && !e.resultsOf(key) {
+		return false
+	}
 	if !e.uses(ref) {
 		return false
 	}
@@ -106,7 +135,7 @@ func (e *eraser) key(key string, count *uint64) (finished bool) {
 func (e *eraser) stop(l *boardpb.Lease) {
 	e.tally.Held += locksHeld(l)
 	hasEnded := l.GetCancelled() || l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE
-	if locksHeld(l) > 0 || l.GetPosted() && !hasEnded {
+	if isUnfinished := l.GetPosted() && !hasEnded; isUnfinished || locksHeld(l) > 0 {
 		board.CancelItem(e.x, l, state.ErasedReason)
 	}
 }
@@ -118,7 +147,7 @@ func (e *eraser) resultsOf(item string) (finished bool) {
 	eachResultKey(x, item, func(key string) bool {
 		switch {
 		case x.Key(key) == nil: // this step has erased it
-		case matchesAny(e.patterns, key): // it was written behind the cursor, and goes whole in the next pass
+		case matchesAny(e.patterns, key): // it goes whole in its own turn, which may be in the next pass
 			e.at.hasErased = true
 		case !e.mayErase(key):
 			finished = false

@@ -56,13 +56,14 @@ func matchVersions(b *state.Board, item, key string, each func(Match) bool) (goe
 }
 
 // HasMatch tells whether the erasure of a pattern finds anything, not counting events.
-func HasMatch(b *state.Board, p state.Pattern) bool {
-	for index := range state.KeyIndexes {
+func HasMatch(b *state.Board, p state.Pattern) (found bool) {
+	for index := range state.IndexOfCauses {
 		if !eachKey(b, index, p, func(key string) bool { return index == state.IndexOfWaits && !b.IsQuotedByWaits(key) }) {
 			return true
 		}
 	}
-	return false
+	eachCopiedResult(b, p, func(string) { found = true })
+	return found
 }
 
 // eachKey visits the keys of an index that match, and tells whether it got through them.

@@ -96,6 +96,10 @@ func (p *previewer) target(t state.Target) (found bool) {
 func (p *previewer) keys(actor *boardpb.Actor) (refused *boardpb.Result) {
 	for _, pattern := range p.patterns {
 		p.follow(selectKeys(pattern))
+		eachCopiedResult(p.b, pattern, func(cause string) {
+			ref, _ := state.ParseRef(cause)
+			p.noteGone(ref)
+		})
 	}
 	Matches(p.b, p.patterns, func(m Match) bool {
 		if m.IsResult {

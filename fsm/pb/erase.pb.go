@@ -25,10 +25,11 @@ const (
 
 // Erase removes records in every mode and state, also on a closed board. It takes one bounded step, and moves the cluster's
 // scrub point. If the answer has a key, the next step gives that key as from. The first step is refused, and changes nothing,
-// unless every target matches something.
+// unless every target matches something. If a pattern has to pass very many other keys, that check takes several steps.
 //
-// The answer's version is the scrub point. Its tally counts the keys, versions, messages, files and phases in purged, the keys
-// and versions with their results in purged_results, the stopped attempts in held, and the copies of triggers in withdrawn.
+// The answer's version is the scrub point, or 0 while the check lasts. Its tally counts the keys, versions, messages, files and
+// phases in purged, the keys and versions with their results in purged_results, the stopped attempts in held, and the copies of
+// triggers in withdrawn.
 type Erase struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Targets       []string               `protobuf:"bytes,1,rep,name=targets,proto3" json:"targets,omitempty"` // 1 to 64: a pattern, a key, KEY@VERSION, msg:NUMBER, file:PATH, file:ID or phase:ID

@@ -1,10 +1,12 @@
 package state
 
 import (
+	"cmp"
 	"encoding/binary"
 	"strings"
 
 	"raftboard/fsm/limits"
+	boardpb "raftboard/fsm/pb"
 )
 
 // An erasure finds the keys of a pattern in several indexes, because what belongs to a key may outlast its record. This file
@@ -13,12 +15,13 @@ import (
 // A KeyIndex is an index whose entries begin with a key, and are in the order of those keys.
 type KeyIndex int
 
-// The indexes, in the order in which an erasure goes through them. So all items are gone before the first result is.
+// The indexes, in the order in which an erasure goes through them. Those after the first two find what an earlier removal has left.
 const (
 	IndexOfLeases   KeyIndex = iota // the keys with a lease record
 	IndexOfVersions                 // the keys with versions
 	IndexOfWork                     // the items for which a version was written under another key
 	IndexOfWaits                    // the items of which a job has a record
+	IndexOfCauses                   // the items for whose results a trigger has posted an item, or still owes one
 	KeyIndexes                      // their number
 )
 
@@ -51,13 +54,16 @@ func (x *Txn) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
 		x.EntryKeys(from, first)
 	case IndexOfWork:
 		x.b.work.pairs.Ascend(from, first)
-	default:
+	case IndexOfWaits:
 		x.b.suspend.waits.pairs.Ascend(from, first)
+	default:
+		posted, owed := firstHead(&x.b.lineage.triggered.pairs, from), firstHead(&x.b.lineage.firings.pairs, from)
+		entry = min(cmp.Or(posted, owed), cmp.Or(owed, posted))
 	}
 	return p.step(entry)
 }
 
-// Seek is that of a Txn.
+// Seek is that of a Txn, but without the items that triggers owe, for which a reader has no index.
 func (b *Board) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
 	from = max(from, p.Prefix())
 	var entry string
@@ -71,6 +77,8 @@ func (b *Board) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
 		trees.work.Ascend(from, first)
 	case in == IndexOfWaits && trees.awaited != nil:
 		trees.awaited.Ascend(from, first)
+	case in == IndexOfCauses:
+		entry = firstHead(trees.triggered, from)
 	}
 	return p.step(entry)
 }
@@ -81,11 +89,11 @@ const behindKey = "!"
 // step is the result of a Seek that has found an entry, or "" at the end of the index.
 func (p Pattern) step(entry string) (match, next string) {
 	key, _, _ := strings.Cut(entry, "\x00")
-	switch kind, _, isLock := strings.Cut(key, ":"); {
+	switch kind, _, isTyped := strings.Cut(key, ":"); {
 	case key == "":
 		return "", ""
-	case isLock:
-		return "", kind + ";" // behind all locks of this kind
+	case isTyped:
+		return "", kind + ";" // behind all locks or refs of this kind
 	case strings.Contains(key, "*"): // a job waits for this pattern
 		return "", key + behindKey
 	case p.Match(key):
@@ -181,4 +189,38 @@ func isOnlyWork(pairs *stringSet, item, key string, k *Key, eachSpared func(stri
 
 func (b *Board) eachSpared(key string, each func(*packed) bool) {
 	sparedTable.in(b.published).ascend(sparedPrefix(key), b.at, func(_ string, p *packed) bool { return p.key() == key && each(p) })
+}
+
+// TriggeredBy visits the keys of the items that triggers have posted for the results of an item.
+func (x *Txn) TriggeredBy(item string, each func(key string)) {
+	eachPair(&x.b.lineage.triggered.pairs, item+"\x00", func(_, key string) bool {
+		x.s.budget.Spend(limits.ReadWork)
+		each(key)
+		return true
+	})
+}
+
+// TriggeredBy is that of a Txn.
+func (b *Board) TriggeredBy(item string, each func(key string)) {
+	eachPair(treesOf(b).triggered, item+"\x00", func(_, key string) bool { each(key); return true })
+}
+
+// OwedFor visits the firings for the results of an item.
+func (x *Txn) OwedFor(item string, each func(*boardpb.Firing)) {
+	eachPair(&x.b.lineage.firings.pairs, item+"\x00", func(_, id string) bool {
+		if f, found := lookup(x, firingTable, id); found {
+			each(f)
+		}
+		return true
+	})
+}
+
+// RemovedSince visits the keys that were deleted or removed after a rev, as far as the board has those events.
+func (x *Txn) RemovedSince(rev uint64, each func(key string)) {
+	log, ev := &x.b.changes, new(boardpb.Event)
+	for o := log.seekOr(rev+1, 0); o < log.next; o++ {
+		if log.peek(o, ev); ev.Kind == boardpb.Kind_KIND_DELETE {
+			each(strings.Clone(ev.Key))
+		}
+	}
 }

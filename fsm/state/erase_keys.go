@@ -108,6 +108,15 @@ func (x *Txn) loseResult(p *packed) {
 	}
 }
 
+// hasErasedResultKey tells whether this Txn has erased the key with an item's result, and so has counted that result as gone.
+func (x *Txn) hasErasedResultKey(l *boardpb.Lease) bool {
+	if x.cmd.GetErase() == nil {
+		return false
+	}
+	key, _ := splitRef(l.ResultRef)
+	return key != "" && x.Key(key) == nil
+}
+
 // EraseKey erases a key whose item, if it has one, is done or cancelled. remove must call Remove for it.
 func (x *Txn) EraseKey(key string, remove func()) {
 	erase := func(p *packed) bool {
@@ -124,6 +133,9 @@ func (x *Txn) EraseKey(key string, remove func()) {
 	x.EraseFilesOfReview(x.ItemReview(key))
 	x.eraseLogs(key)
 	l := x.Lease(key)
+	for _, ref := range namedRefs(l, new([1]string)) { // a spared one goes with this commit, before its own key has its turn
+		x.EraseFiles(x.packedAt(splitRef(ref)).attachments())
+	}
 	remove()
 	if l.GetPosted() {
 		x.abandonUsers(l)
@@ -149,7 +161,7 @@ func (x *Txn) eraseLogs(key string) {
 // eraseSharedLog empties the log of the batch in which an attempt ran. Nobody can tell which of its lines are about which item.
 func (x *Txn) eraseSharedLog(own *boardpb.AttemptLog) {
 	shared := x.AttemptLog(own.SharesKey, own.SharesGeneration)
-	if own.SharesKey == "" || len(shared.GetOutput()) == 0 && shared.GetProgress() == "" {
+	if hasText := len(shared.GetOutput()) > 0 || shared.GetProgress() != ""; !hasText {
 		return
 	}
 	// Any worker may link to any log, but only a link of the log's own worker widens Covers.

@@ -277,6 +277,9 @@ func (x *Txn) countGone(l *boardpb.Lease) {
 	if x.b.lineage.runs.patterns.empty() || !isDone(l) || x.lostResult(l) { // a lost result was counted when it was lost
 		return
 	}
+	if x.hasErasedResultKey(l) {
+		return
+	}
 	if lineage.StandingOf(l) == lineage.Moot { // it is nobody's input
 		return
 	}

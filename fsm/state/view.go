@@ -96,7 +96,8 @@ func (b *board) publish(at uint64) *published {
 		locks: b.locks.publish(), sentBack: b.sentBack.publish(), loopsByName: b.loopsByName.publish(),
 		references: b.references.publish(), storedBytes: b.publishStoredBytes(), erasedFiles: b.erasedFiles(),
 		outdated: b.lineage.outdated.publish(), owed: b.lineage.owed.publish(), naming: b.lineage.ancestry.naming.publish(), shortcuts: b.publishShortcuts(),
-		awaited: b.suspend.waits.publish(), asked: b.suspend.asked.publish(), family: b.publishFamily(), work: b.work.publish(),
+		awaited: b.suspend.waits.publish(), asked: b.suspend.asked.publish(), family: b.publishFamily(),
+		work: b.work.publish(), triggered: b.lineage.triggered.publish(),
 	})
 	if b.indexes != nil {
 		p.indexes = *b.indexes

@@ -26,6 +26,7 @@ type publishedTrees struct {
 	awaited     *stringSet
 	asked       *stringSet
 	work        *stringSet
+	triggered   *stringSet
 	outdated    *stringSet
 	family      publishedFamily
 }
