@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"raftboard/internal/platform"
 	"raftboard/internal/testing/planted"
 	"raftboard/node/wal"
@@ -46,6 +48,7 @@ type ScrubStore interface {
 
 // scrubber holds what a node knows of its scrubs. Only scrubLoop changes it.
 type scrubber struct {
+	stable  raft.StableStore // without its guard
 	state   atomic.Pointer[ScrubState]
 	cleared scrubRecord // how far the log and the snapshots are clean; ahead of state until the further steps have succeeded
 }

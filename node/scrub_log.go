@@ -89,7 +89,8 @@ func (n *Node) awaitProgress(look func() (progress uint64, done bool)) bool {
 			return false
 		}
 		var progress uint64
-		if progress, done = look(); progress != last {
+		progress, done = look()
+		if progress != last {
 			last, movedAt = progress, time.Now()
 		}
 	}

@@ -36,6 +36,7 @@ func (r scrubRecord) save(stable raft.StableStore) error {
 // loadScrubRecord comes before raft starts. A scrub leaves a snapshot from its index on, and none from before. If the directory
 // looks otherwise, then somebody has put files back, or an older release has installed an older snapshot, and the record is void.
 func (n *Node) loadScrubRecord(s Stores) {
+	n.scrubber.stable = s.Stable
 	record := readScrubRecord(s.Stable)
 	snapshots, err := s.Snapshots.List()
 	if err != nil || len(snapshots) == 0 || record.Index == 0 {
@@ -53,7 +54,7 @@ func (n *Node) loadScrubRecord(s Stores) {
 // saveScrubRecord survives a full volume. Any other error ends the node, because its votes lie in the same store (RAFT P17).
 func (n *Node) saveScrubRecord(record scrubRecord) (full error) {
 	err := n.sentinel.call("record a scrub", 0, func() error {
-		err := record.save(n.stores.Stable.(*guardedStable).inner)
+		err := record.save(n.scrubber.stable)
 		if platform.IsDiskFull(err) {
 			full, err = err, nil
 		}

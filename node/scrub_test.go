@@ -156,7 +156,8 @@ func TestAScrubLeavesNoByteInAnyDataDirectory(t *testing.T) {
 				spoilNewest(t, filepath.Join(dir.Path(), "raft", "snapshots")) // P21: there is a second one
 			}
 			for i, m := range c.Members {
-				if c.Restart(i); m.Node.ScrubState().Index < point || m.Node.ScrubState().At.IsZero() {
+				c.Restart(i)
+				if m.Node.ScrubState().Index < point || m.Node.ScrubState().At.IsZero() {
 					t.Errorf("%s: after a restart %s says %+v", kind, m.Name, m.Node.ScrubState())
 				}
 			}
@@ -220,7 +221,8 @@ func TestAScrubThatFailsSaysWhyAndIsTriedAgain(t *testing.T) {
 		var stepIndex atomic.Uint64
 		disk := nodetest.NewDisk()
 		step := func(_ context.Context, index uint64) error {
-			if stepIndex.Store(index); stepFails.Load() {
+			stepIndex.Store(index)
+			if stepFails.Load() {
 				return errors.New("the step fails")
 			}
 			return nil
@@ -337,7 +339,8 @@ func TestNodesScrubByThemselvesInTurnAndOnlyAfterAChange(t *testing.T) {
 		}
 		pass(40) // the leader's ticks are a change for the others
 		before := states()
-		if pass(48); !slices.Equal(before, states()) {
+		pass(48)
+		if !slices.Equal(before, states()) {
 			t.Errorf("unchanged nodes went from %+v to %+v", before, states())
 		}
 	})

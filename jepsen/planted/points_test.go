@@ -41,7 +41,7 @@ func TestEveryPointIsHitByAClusterThatWorks(t *testing.T) {
 		if revs, err := b.told(0, 1, 5*time.Second); err != nil || len(revs) < 100 {
 			t.Errorf("%d revs: %v", len(revs), err)
 		}
-		cluster := b.dial("operator", b.Follower()).Cluster()
+		cluster := b.dial("admin", b.Follower()).Cluster()
 		point, err := cluster.Scrub(b.ctx, client.ScrubOptions{})
 		if err == nil {
 			_, err = cluster.AwaitScrub(b.ctx, point, time.Minute)

@@ -57,7 +57,8 @@ func (l *Log) movable(from uint64) (entries []*raft.Log, _ error) {
 		if err := l.GetLog(index, e); err != nil {
 			return nil, err
 		}
-		if room -= int64(entrySize(e)); room < 0 {
+		room -= int64(entrySize(e))
+		if room < 0 {
 			return nil, nil
 		}
 		entries = append(entries, e)
