@@ -10,6 +10,7 @@ import (
 	"raftboard/client/keynames"
 	"raftboard/client/partway"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -35,6 +36,8 @@ type Erased struct {
 	MoreCiting uint64
 	Boards     []string // other boards, such as forks, on which a target matches too
 	Below      []string // patterns of deeper keys that stay, such as a/*/** for the target a/*
+	// Limited says that the caller's token reaches only some keys or boards. Citing, Boards and Below then leave out the others.
+	Limited bool
 
 	// Replayed says that an earlier call had the same idempotency key. The counts include what that call has erased, but the lists do not.
 	Replayed bool
@@ -57,9 +60,12 @@ func (b *Board) Erase(ctx context.Context, targets []string, opts EraseOptions) 
 	key := stringFrom(ctx, identityKey)
 	mayBeErased := key != "" && !opts.DryRun && errors.Is(err, ErrNotFound)
 	if err != nil && !mayBeErased {
-		return Erased{}, err
+		return Erased{}, b.withDeeperKeys(ctx, err)
 	}
-	total := Erased{Matches: found.GetMatches(), Citing: found.GetCiting(), MoreCiting: found.GetMoreCiting(), Boards: found.GetBoards()}
+	if opts.Backups && found.GetLimited() {
+		return Erased{}, backupsOutOfReach()
+	}
+	total := Erased{Matches: found.GetMatches(), Citing: found.GetCiting(), MoreCiting: found.GetMoreCiting(), Boards: found.GetBoards(), Limited: found.GetLimited()}
 	if total.Below, err = b.leftBelow(ctx, targets); err != nil {
 		return Erased{}, err
 	}
@@ -97,6 +103,26 @@ func (b *Board) previewErasure(ctx context.Context, targets ...string) (*wirepb.
 	query := &wirepb.ReadRequest_Erasure{Erasure: &wirepb.ErasureQuery{Targets: targets}}
 	resp, _, err := b.read(ctx, ReadOptions{}, &wirepb.ReadRequest{Query: query})
 	return resp.GetErasure(), err
+}
+
+// backupsOutOfReach comes before the erasure, because the board would refuse only the command that follows it.
+func backupsOutOfReach() error {
+	res := &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "backups",
+		Message: "nothing was erased, because backups hold all boards, and this token reaches only a part"}
+	return &Error{Result: hint.Set(res, hint.New("erase without backups, and ask an operator of the whole cluster to replace them: {scrub-wait --backups}"))}
+}
+
+// withDeeperKeys corrects the hint for a target that matches nothing although there are keys below it. Its caller would conclude that they are gone.
+func (b *Board) withDeeperKeys(ctx context.Context, err error) error {
+	refused, is := errors.AsType[*Error](err)
+	if !is || !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	below, _ := b.leftBelow(ctx, []string{refused.Result.Key}) // if that fails, the refusal is still true
+	if len(below) == 0 {
+		return err
+	}
+	return &Error{Result: hint.Set(refused.Result, hint.New("deeper keys exist, and $pattern matches them", below[0]))}
 }
 
 // leftBelow finds the keys below a target that no target covers. Whoever erases a/* or a may believe that a/b/c goes too.

@@ -33,7 +33,7 @@ type OlderBackups struct {
 }
 
 // Scrub asks all nodes to remove from their disks what the boards no longer have, such as text that was deleted or refused.
-// It returns a scrub point for [Cluster.AwaitScrub]. The caller must be an operator of the whole cluster.
+// It returns a scrub point for [Cluster.AwaitScrub]. The caller must be an operator, and for Backups one of the whole cluster.
 func (cl *Cluster) Scrub(ctx context.Context, opts ScrubOptions) (point uint64, _ error) {
 	res, err := cl.c.admin(ctx, &boardpb.Command{Op: &boardpb.Command_Scrub{Scrub: &boardpb.Scrub{Backups: opts.Backups}}})
 	return res.GetVersion(), err

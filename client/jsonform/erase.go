@@ -6,6 +6,7 @@ import "raftboard/client"
 func Erased(e client.Erased, dryRun bool) Object {
 	o := Obj("dry_run", dryRun, "records", e.Records, "results", e.Results, "bytes", e.Bytes, "running", e.Running, "copies", e.Copies,
 		"matches", e.Matches, "citing", e.Citing, "more_citing", e.MoreCiting, "boards", e.Boards, "below", e.Below)
+	o.AddSet("limited", e.Limited)
 	o.AddSet("scrub_point", e.ScrubPoint)
 	o.AddSet("replayed", e.Replayed)
 	if e.Scrubbed != nil {

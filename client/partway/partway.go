@@ -35,6 +35,13 @@ func Note(ctx context.Context, cmd *boardpb.Command) {
 	}
 }
 
+// Settle records that the caller has been told of all writes so far, so that a later failure does not put them in doubt.
+func Settle(ctx context.Context) {
+	for op := operationOf(ctx); op != nil; op = op.outer {
+		op.begun.Store(false)
+	}
+}
+
 // matters tells whether a command counts as a write of its operation. Dry runs do not. Nor does bookkeeping that leaves the
 // operation safe to repeat.
 func matters(cmd *boardpb.Command) bool {

@@ -25,9 +25,9 @@ func CheckTargets(targets []string) *boardpb.Result {
 	if len(targets) == 0 || len(targets) > maxTargets {
 		return bad("targets", "%d targets; give 1 to %d", len(targets), maxTargets)
 	}
-	for i, text := range targets {
+	for _, text := range targets {
 		if _, why := state.ParseTarget(text); why != "" {
-			return bad("targets", "target %d: %s", i+1, why)
+			return bad("targets", "%+q: %s", clip(text), why)
 		}
 	}
 	return nil

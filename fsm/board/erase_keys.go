@@ -9,7 +9,7 @@ import (
 // EraseKey removes a key as a purge does, whatever needs it, and returns the bytes that this frees. Its item, if it has one, must be
 // done or cancelled, and nobody may hold it.
 func EraseKey(x *state.Txn, key string) (freed uint64) {
-	p := purger{x: x, tally: &boardpb.Tally{}}
+	p := purger{x: x, reason: state.ErasedReason, tally: &boardpb.Tally{}}
 	x.Budget().Spend(2 * limits.ChangeWork)
 	freed = x.ErasableKeyBytes(key)
 	x.EraseKey(key, func() {

@@ -64,7 +64,8 @@ func permit(a *boardpb.Actor, arm any) *boardpb.Result {
 // being an operator, or answers nil. It comes before everything: until then nothing may count for the
 // one who was named.
 func MayAct(cluster *boardpb.ClusterRecord, c *boardpb.Command) *boardpb.Result {
-	if c.GetForgetLanes() != nil {
+	onlyScrubs := c.GetScrub() != nil && !c.GetScrub().Backups // as any erasure does, however little its credential reaches
+	if c.GetForgetLanes() != nil || onlyScrubs {
 		if r := Holds(cluster, c.Actor); r != nil {
 			return r
 		}

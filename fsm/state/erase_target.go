@@ -19,6 +19,8 @@ func ParseTarget(text string) (t Target, why string) {
 	}
 	t.Ref, why = ParseRef(text)
 	switch {
+	case why != "" && strings.HasPrefix(text, string(RefFile)+":"):
+		why = "give a file's whole path, as in file:/shared_memory/notes.md, or its id, as in file:f-3"
 	case why != "":
 	case t.Ref.Kind == RefLease:
 		why = "an attempt goes only with its item, so give the item's key"

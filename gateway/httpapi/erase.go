@@ -24,7 +24,7 @@ func eraseRoutes() group {
 			handler: handle(getScrub), answer: "Scrub"},
 	}, shapes: shapes{
 		"Erased": `dry_run:bool records:int results:int bytes:int running:int copies:int matches:[string] citing:[string] more_citing:int
-			boards:[string] below:[string] scrub_point?:int replayed?:bool scrub?:Scrub`,
+			boards:[string] below:[string] limited?:bool scrub_point?:int replayed?:bool scrub?:Scrub`,
 		"Scrub":        "scrub_point:int pending:[PendingScrub] older_backups:[OlderBackups]",
 		"PendingScrub": "node why",
 		"OlderBackups": "node directory files:int",

@@ -79,7 +79,8 @@ type ErasureAnswer struct {
 	Matches       []string               `protobuf:"bytes,6,rep,name=matches,proto3" json:"matches,omitempty"`  // the first of the records
 	Citing        []string               `protobuf:"bytes,7,rep,name=citing,proto3" json:"citing,omitempty"`    // refs of records that stay, and that cite them or were sent to or from their items
 	MoreCiting    uint64                 `protobuf:"varint,8,opt,name=more_citing,json=moreCiting,proto3" json:"more_citing,omitempty"`
-	Boards        []string               `protobuf:"bytes,9,rep,name=boards,proto3" json:"boards,omitempty"` // other boards that the caller may see, and on which a target matches too
+	Boards        []string               `protobuf:"bytes,9,rep,name=boards,proto3" json:"boards,omitempty"`     // other boards that the caller may see, and on which a target matches too
+	Limited       bool                   `protobuf:"varint,10,opt,name=limited,proto3" json:"limited,omitempty"` // the caller's credential reaches only some keys or boards, so those lists may lack others
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -177,6 +178,13 @@ func (x *ErasureAnswer) GetBoards() []string {
 	return nil
 }
 
+func (x *ErasureAnswer) GetLimited() bool {
+	if x != nil {
+		return x.Limited
+	}
+	return false
+}
+
 // ScrubState says how far one node has removed from its disk what the state no longer has.
 type ScrubState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -260,7 +268,7 @@ const file_transport_pb_erase_proto_rawDesc = "" +
 	"\n" +
 	"\x18transport/pb/erase.proto\x12\fraftboard.v1\"(\n" +
 	"\fErasureQuery\x12\x18\n" +
-	"\atargets\x18\x01 \x03(\tR\atargets\"\xf6\x01\n" +
+	"\atargets\x18\x01 \x03(\tR\atargets\"\x90\x02\n" +
 	"\rErasureAnswer\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x18\n" +
 	"\aresults\x18\x02 \x01(\x04R\aresults\x12\x14\n" +
@@ -271,7 +279,9 @@ const file_transport_pb_erase_proto_rawDesc = "" +
 	"\x06citing\x18\a \x03(\tR\x06citing\x12\x1f\n" +
 	"\vmore_citing\x18\b \x01(\x04R\n" +
 	"moreCiting\x12\x16\n" +
-	"\x06boards\x18\t \x03(\tR\x06boards\"\x8f\x01\n" +
+	"\x06boards\x18\t \x03(\tR\x06boards\x12\x18\n" +
+	"\alimited\x18\n" +
+	" \x01(\bR\alimited\"\x8f\x01\n" +
 	"\n" +
 	"ScrubState\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x17\n" +

@@ -418,6 +418,7 @@ export type Erased = {
   more_citing: number;
   boards: string[];
   below: string[];
+  limited?: boolean;
   replayed?: boolean;
   scrub?: Scrub;
   scrub_point?: number;

@@ -309,6 +309,8 @@ export interface Erased extends Pick<http.Erased, "dry_run" | "bytes" | "matches
   boards: string[];
   /** The patterns of deeper keys that stay, such as "a/**" for the target "a". */
   below: string[];
+  /** Your token reaches only some keys or boards, so those lists leave out the others. */
+  limited?: boolean;
   /** An earlier call had the same `idempotencyKey`. The counts include what it has erased, but the lists do not. */
   replayed?: boolean;
   /** It is there if the call has waited. */

@@ -31,7 +31,7 @@ func readErasure(b *state.Board, actor *boardpb.Actor, q *wirepb.ErasureQuery, a
 	answer.Answer = &wirepb.ReadResponse_Erasure{Erasure: &wirepb.ErasureAnswer{
 		Records: tally.Purged, Results: tally.PurgedResults, Bytes: tally.PurgedBytes, Running: tally.Held, Copies: tally.Withdrawn,
 		Matches: preview.Matches, Citing: preview.Staying[:named], MoreCiting: uint64(len(preview.Staying) - named),
-		Boards: otherBoardsWith(b, actor, q.Targets)}}
+		Boards: otherBoardsWith(b, actor, q.Targets), Limited: board.Admit(b.Cluster(), actor, board.Reach{Board: state.ClusterBoard, Whole: true}) != nil}}
 	return nil
 }
 

@@ -67,6 +67,7 @@ class Erased(Record):
     more_citing: int
     boards: list[str] = field(hash=False)  # Other boards, such as forks, on which a target matches too.
     below: list[str] = field(hash=False)  # Patterns of deeper keys that stay, such as a/*/** for the target a/*.
+    limited: bool = False  # Your token reaches only some keys or boards, so those lists leave out the others.
     scrub_point: int = 0  # For `await_scrub`.
     replayed: bool = False  # An earlier call had the same key. The counts include its work, but the lists do not.
 

@@ -11,6 +11,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
+	"raftboard/client/partway"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
@@ -21,6 +22,8 @@ import (
 
 // usualWait is what a bare --wait means. It covers the pause between two scrubs, and a scrub of several gigabytes.
 const usualWait = "5m"
+
+const effectOfBackups = "--backups deletes the older scheduled backups of all boards, and the attached files that only they need"
 
 type app struct {
 	console *cli.Console
@@ -67,6 +70,8 @@ func (a *app) run(ctx context.Context, targets []string) error {
 		return exitcode.Usagef("leave out --scrub", "--scrub takes no pattern, and every erasure scrubs anyway")
 	case a.scrubOnly && a.opts.DryRun:
 		return exitcode.Usagef("leave out --dry-run", "--scrub erases no record, so there is nothing to show")
+	case a.scrubOnly && a.opts.Backups && !a.yes:
+		return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "nothing was done, because "+effectOfBackups, "to do that, add --yes")
 	case a.scrubOnly:
 		return a.scrub(ctx)
 	case len(targets) == 0:
@@ -93,7 +98,7 @@ func isDuration(arg string) bool {
 }
 
 func (a *app) preview(ctx context.Context, b *client.Board, targets []string) error {
-	found, err := b.Erase(ctx, targets, client.EraseOptions{DryRun: true})
+	found, err := b.Erase(ctx, targets, client.EraseOptions{DryRun: true, Backups: a.opts.Backups})
 	if err != nil {
 		return cli.Refused(err)
 	}
@@ -108,6 +113,9 @@ func (a *app) preview(ctx context.Context, b *client.Board, targets []string) er
 		a.console.Warn("and %d more", more)
 	}
 	a.noteWhatStays(found)
+	if a.opts.Backups {
+		a.console.WarnOfLoss("note: %s", effectOfBackups)
+	}
 	if a.opts.DryRun {
 		a.console.Warn("would erase %s", summary(found))
 		return nil
@@ -131,6 +139,7 @@ func (a *app) erase(ctx context.Context, b *client.Board, targets []string) erro
 	a.noteWhatStays(total)
 	if err != nil {
 		a.console.WarnOfLoss("%s", text)
+		partway.Settle(ctx)
 		return cli.Refused(err)
 	}
 	return a.report(text, jsonform.Erased(total, false), total.Scrubbed)
@@ -148,6 +157,7 @@ func (a *app) scrub(ctx context.Context) error {
 	if a.opts.Wait == 0 {
 		return a.report("asked for a scrub", jsonform.Obj("scrub_point", point), nil)
 	}
+	partway.Settle(ctx)
 	scrubbed, err := cluster.AwaitScrub(ctx, point, a.opts.Wait)
 	if err != nil {
 		return cli.Refused(err)
@@ -163,7 +173,7 @@ func (a *app) report(text string, whole jsonform.Object, scrubbed *client.Scrub)
 	}
 	for _, older := range scrubbed.Backups {
 		a.console.WarnOfLoss("warning: node %s has %s in %s that may hold the text; %s", older.Node, cli.CountOf(older.Files, "older backup"), older.Directory,
-			a.console.Hint("to replace them: {scrub-wait --backups}"))
+			a.console.Hint("an operator of the whole cluster can replace them: {scrub-wait --backups}"))
 	}
 	return a.console.Out.Print(render.View{Text: text + "; every node has scrubbed its disk", Object: render.From(whole)})
 }
@@ -182,6 +192,9 @@ func (a *app) noteWhatStays(e client.Erased) {
 	}
 	if len(e.Boards) > 0 {
 		a.console.WarnOfLoss("note: these boards have such records too, and each needs an erasure with -b: %s", strings.Join(e.Boards, ", "))
+	}
+	if e.Limited {
+		a.console.WarnOfLoss("note: your token is limited, so copies under other keys or on other boards are not listed; an operator of the whole cluster sees them with --dry-run")
 	}
 }
 

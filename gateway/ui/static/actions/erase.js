@@ -20,7 +20,7 @@ function extent(target) {
 }
 
 /** @param {Erased} preview */
-const whatStays = ({ citing, more_citing, boards, below }) => [
+const whatStays = ({ citing, more_citing, boards, below, limited }) => [
   citing.length > 0 && [
     html`<p class="notice warn">These records stay, although they cite it or are about it, so they may repeat its text:</p>`,
     keyList(citing.map((ref) => ({ key: shortRef(ref) }))),
@@ -28,6 +28,7 @@ const whatStays = ({ citing, more_citing, boards, below }) => [
   ],
   notice("The keys below it stay:", below.map(visible)),
   notice("It stays on these other boards:", boards.map(visible)),
+  limited && html`<p class="notice warn">Your token is limited, so copies under other keys or on other boards are not listed.</p>`,
 ];
 
 /** The log of a running job keeps growing, which is no reason to ask again. @param {Erased} preview */
