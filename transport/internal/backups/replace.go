@@ -104,7 +104,7 @@ func (s *Schedule) listHolding(ctx context.Context) holding {
 // owes tells that the backups from before an entry have yet to be replaced.
 func (s *Schedule) owes(point uint64) bool { return s.held.replaced < point }
 
-// removeOlder removes all that is from before an entry. The caller has verified a later backup.
+// removeOlder removes all that the last survey has found from before an entry. The caller has verified a later backup.
 func (s *Schedule) removeOlder(ctx context.Context, point uint64) error {
 	err := platform.MakeDirs(s.Dir, 0o700) // a node without a schedule may have its backups only in FormerDir
 	for _, folder := range s.folders() {
@@ -118,8 +118,6 @@ func (s *Schedule) removeOlder(ctx context.Context, point uint64) error {
 }
 
 func (s *Schedule) emptyBefore(ctx context.Context, point uint64) (err error) {
-	s.held = holding{} // a file may have been replaced under its name
-	s.held = s.listHolding(ctx)
 	if s.held.unlisted {
 		return fmt.Errorf("the files in %s cannot be listed", s.Dir)
 	}
@@ -158,6 +156,14 @@ func (s *Schedule) finishReplacing(ctx context.Context, src Source) {
 	defer s.survey(ctx, src)
 	point := src.ReplaceBefore()
 	if !s.owes(point) || s.newest.index < point {
+		return
+	}
+	for _, folder := range s.folders() {
+		folder.held = holding{} // a file may have been replaced under its name
+	}
+	s.survey(ctx, src)
+	if s.held.indexes[s.newest.name] < point { // it cannot be read any more, so another one is needed first
+		s.update(func() { s.newest.index = 0 })
 		return
 	}
 	err := s.removeOlder(ctx, point)

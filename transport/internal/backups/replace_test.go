@@ -93,6 +93,27 @@ func TestOlderBackupsStayUntilTheNewOneIsVerified(t *testing.T) {
 	})
 }
 
+// A renamed backup holds the replacement up here, and the new one is damaged meanwhile.
+func TestOlderBackupsStayIfTheNewOneCannotBeReadAnyMore(t *testing.T) {
+	onMachine(t, func(t *testing.T, m *machine) {
+		m.restart()
+		older := filepath.Join(m.dir, nameOf("01T0000"))
+		check(t, os.Rename(older, older+".keep"))
+		point := m.order()
+		pass(time.Hour + time.Second/2)
+		m.plant(m.schedule.State().NewestFile)
+		check(t, os.Rename(older+".keep", older))
+		m.writeThrough(func(io.Writer, []byte) (int, error) { return 0, syscall.EIO })
+		pass(time.Hour)
+		if _, err := os.Stat(older); err != nil {
+			t.Fatalf("the directory holds %v", m.names())
+		}
+		m.disk.Store(nil)
+		pass(longestRetry)
+		m.wantReplaced(point)
+	})
+}
+
 func TestAnOlderBackupThatStaysIsNamedAndCausesNoFurtherBackups(t *testing.T) {
 	onMachine(t, func(t *testing.T, m *machine) {
 		m.restart()
