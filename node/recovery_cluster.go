@@ -24,6 +24,7 @@ import (
 const (
 	stagingDir        = "recovery.tmp"
 	oldDataDirPrefix  = "before-recovery-"
+	oldDataDirTime    = "20060102T150405.000Z"
 	recoveringVersion = "raftboard recovery %d\n"
 )
 
@@ -143,7 +144,7 @@ func (d *Dir) finishRecovery(afterChange func()) (oldDataDir string, err error) 
 	if _, err := fmt.Sscanf(string(version), recoveringVersion, &recoveredMs); err != nil {
 		return "", nil // no recovery has committed
 	}
-	oldDataName := oldDataDirPrefix + time.UnixMilli(recoveredMs).UTC().Format("20060102T150405.000Z")
+	oldDataName := oldDataDirPrefix + time.UnixMilli(recoveredMs).UTC().Format(oldDataDirTime)
 	oldDataDir, staged := filepath.Join(d.path, oldDataName), filepath.Join(d.path, stagingDir)
 	usualVersion := fmt.Appendf(nil, "raftboard %d\n", dirFormat)
 	steps := []func() error{func() error { return errors.Join(os.MkdirAll(oldDataDir, 0o700), syncDir(d.path)) }}

@@ -51,6 +51,15 @@ type scrubber struct {
 	stable  raft.StableStore // without its guard
 	state   atomic.Pointer[ScrubState]
 	cleared scrubRecord // how far the log and the snapshots are clean; ahead of state until the further steps have succeeded
+	begun   *begunScrub // nil once its log is cleared
+}
+
+// begunScrub is a scrub that has begun its segment of the log. If it fails, the next try goes on with it. A segment for each try
+// would fill the volume, because none goes before the log is cut.
+type begunScrub struct {
+	scrubRecord
+	through uint64 // the entry through which the log must be cut
+	isAsked bool   // it covers a scrub point that no earlier one did
 }
 
 // ScrubState returns Status.Scrub without reading the disk.
@@ -70,21 +79,25 @@ func (n *Node) setScrubFailure(why string) {
 // errScrubOvertaken ends a scrub whose snapshot may no longer be the one that the node's state comes from.
 var errScrubOvertaken = errors.New("another snapshot arrived meanwhile; the node scrubs again")
 
-// clearLog removes the log up to the applied entry, and all snapshots from before it. It also tells whether it came as far as
-// the snapshot, which is what makes a scrub expensive.
+// clearLog removes the log up to the entry that was applied when the scrub began, and all snapshots from before it. It also tells
+// whether it came as far as the snapshot, which is what makes a scrub expensive.
 func (n *Node) clearLog() (wasCostly bool, err error) {
 	if err := n.makeRoomForScrub(); err != nil {
 		return false, err
 	}
-	n.padLog()
-	restored, view, began := n.restores.end.Load(), n.fsm.View(), n.clock.source.Wall()
-	index, isAsked := view.Applied(), view.Cluster().GetScrubIndex() > n.scrubber.cleared.Index
-	through, err := n.rotateLog(index)
+	restored := n.restores.end.Load()
+	if n.scrubber.begun == nil {
+		if err := n.beginScrub(); err != nil {
+			return false, err
+		}
+	}
+	scrub := n.scrubber.begun
+	through, err := n.awaitApplied(scrub.through)
 	if err != nil {
 		return false, err
 	}
 	planted.Point("scrub-rotated")
-	snapshot, err := n.snapshotFrom(max(index, through))
+	snapshot, err := n.snapshotFrom(max(scrub.Index, through))
 	if err != nil {
 		return true, err
 	}
@@ -99,22 +112,35 @@ func (n *Node) clearLog() (wasCostly bool, err error) {
 	if err := n.stores.Scrub.DropCutEntries(); err != nil {
 		return true, n.scrubError("the old entries of the log cannot be removed", err)
 	}
-	if err := n.stores.Scrub.RemoveCopies(isAsked); err != nil {
+	if err := n.stores.Scrub.RemoveCopies(scrub.isAsked); err != nil {
 		return true, n.scrubError("an old copy of the data cannot be removed", err)
 	}
 	if err := n.closeRemovedSnapshots(); err != nil {
 		return true, err
 	}
 	n.copySnapshot(snapshot)
-	n.scrubber.cleared = scrubRecord{Index: index, BeganMs: began.UnixMilli()}
+	n.scrubber.cleared, n.scrubber.begun = scrub.scrubRecord, nil
 	return true, nil
+}
+
+// beginScrub fixes the entry that a scrub covers, and separates the log up to it from what follows.
+func (n *Node) beginScrub() error {
+	n.padLog()
+	view := n.fsm.View()
+	record := scrubRecord{Index: view.Applied(), BeganMs: n.clock.source.Wall().UnixMilli()}
+	through, err := n.rotateLog(record.Index)
+	if err != nil {
+		return n.scrubError("the log cannot begin a new segment", err)
+	}
+	n.scrubber.begun = &begunScrub{scrubRecord: record, through: through, isAsked: view.Cluster().GetScrubIndex() > n.scrubber.cleared.Index}
+	return nil
 }
 
 // makeRoomForScrub fails unless a snapshot and a new segment of the log fit, because a full volume would end the node.
 func (n *Node) makeRoomForScrub() error {
-	kept, err := n.snapshots.readable()
+	kept, err := n.keptSnapshots()
 	if err != nil {
-		return n.scrubError("the snapshots cannot be listed", err)
+		return err
 	}
 	if bytes := n.nextSnapshotBytes(kept) + wal.DefaultSegment; !n.makeRoomForSnapshot(bytes) {
 		return fmt.Errorf("a scrub needs more than %d MiB on the volume of %s; %s", bytes/bytesPerMiB, n.stores.Where, spaceHint)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"raftboard/internal/platform"
 )
@@ -79,7 +80,7 @@ func (d scrubbedDir) RemoveCopies(beforeRecoveries bool) error {
 	}
 	entries, err := os.ReadDir(d.path)
 	for _, entry := range entries {
-		if beforeRecoveries && strings.HasPrefix(entry.Name(), oldDataDirPrefix) {
+		if beforeRecoveries && isOldDataDir(entry.Name()) {
 			copies = append(copies, entry.Name())
 		}
 	}
@@ -88,4 +89,11 @@ func (d scrubbedDir) RemoveCopies(beforeRecoveries bool) error {
 	}
 	// An earlier try may have removed a copy, and ended before its sync.
 	return errors.Join(err, syncDir(filepath.Join(d.path, raftDirName)), syncDir(d.path))
+}
+
+// isOldDataDir is false for what an operator has named alike, such as an archive of that folder.
+func isOldDataDir(name string) bool {
+	stamp, hasPrefix := strings.CutPrefix(name, oldDataDirPrefix)
+	_, err := time.Parse(oldDataDirTime, stamp)
+	return hasPrefix && err == nil
 }

@@ -59,15 +59,16 @@ func (n *Node) padLog() {
 	}
 }
 
-// rotateLog returns the entry through which the log must be cut to lose all text up to an applied index. That entry is applied.
+// rotateLog returns the entry through which the log must be cut to lose all text up to an applied index.
 func (n *Node) rotateLog(index uint64) (through uint64, err error) {
 	from := index + 1 - n.textlessTail(index)
 	end := n.sentinel.stall.begin("begin a new segment of the log", 0)
-	through, err = n.stores.Scrub.RotateLog(from)
-	end()
-	if err != nil {
-		return 0, n.scrubError("the log cannot begin a new segment", err)
-	}
+	defer end()
+	return n.stores.Scrub.RotateLog(from)
+}
+
+// awaitApplied waits until an entry of the log is applied. It returns that entry, or the log's last one if that is lower.
+func (n *Node) awaitApplied(through uint64) (uint64, error) {
 	isApplied := n.awaitProgress(func() (progress uint64, done bool) {
 		through = min(through, n.raft.LastIndex()) // a new leader may remove entries that never committed
 		applied := n.fsm.Applied()

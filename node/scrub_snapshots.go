@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -11,6 +10,18 @@ import (
 
 	"raftboard/internal/testing/planted"
 )
+
+// clockTickMost is longer than one step of any wall clock. That of Windows may take 16 ms.
+const clockTickMost = 20 * time.Millisecond
+
+// keptSnapshots lists the snapshots that the node can use, the newest first.
+func (n *Node) keptSnapshots() ([]*raft.SnapshotMeta, error) {
+	kept, err := n.snapshots.readable()
+	if err != nil {
+		return nil, n.scrubError("the snapshots cannot be listed", err)
+	}
+	return kept, nil
+}
 
 // snapshotFrom returns a snapshot of an index or a later one, which it has just read back. It takes one if there is none.
 func (n *Node) snapshotFrom(index uint64) (*raft.SnapshotMeta, error) {
@@ -25,19 +36,36 @@ func (n *Node) snapshotFrom(index uint64) (*raft.SnapshotMeta, error) {
 }
 
 func (n *Node) newestSnapshotFrom(index uint64) (*raft.SnapshotMeta, error) {
-	kept, err := n.snapshots.readable()
+	kept, err := n.keptSnapshots()
 	if err != nil {
-		return nil, n.scrubError("the snapshots cannot be listed", err)
+		return nil, err
 	}
 	// A snapshot beyond raft's applied index has come from the leader, and is not yet the state.
 	if len(kept) == 0 || kept[0].Index < index || kept[0].Index > n.raft.AppliedIndex() {
 		return nil, errScrubOvertaken
 	}
 	if err := n.cuts.verify(kept[0].ID); err != nil {
+		// The store keeps three snapshots, so those of the next tries would push out the last that can be read.
+		err = errors.Join(err, n.removeIfSpare(kept[0].ID, kept[0].Index))
 		return nil, n.scrubError("the new snapshot cannot be read back, so the older ones and the log stay", err)
 	}
 	n.cuts.proved.Store(&kept[0].ID)
 	return kept[0], nil
+}
+
+// removeIfSpare removes a snapshot that could not be read back, if another one and the log hold all that it does. Otherwise it
+// stays, because the read may have failed only this once.
+func (n *Node) removeIfSpare(id string, index uint64) error {
+	n.space.files.Lock() // or keepOneSnapshot could remove the other one
+	defer n.space.files.Unlock()
+	kept, err := n.snapshots.readable()
+	replacesIt := func(other *raft.SnapshotMeta) bool {
+		return other.ID != id && n.cuts.verify(other.ID) == nil && contiguous(n.cuts.inner, other.Index+1, index) == nil
+	}
+	if err != nil || !slices.ContainsFunc(kept, replacesIt) {
+		return err
+	}
+	return n.stores.Scrub.RemoveSnapshots([]string{id})
 }
 
 // keepOnlySnapshot removes all snapshots but one that was read back, and those that are newer. restored is the end of the
@@ -58,9 +86,9 @@ func (n *Node) keepOnlySnapshot(snapshot *raft.SnapshotMeta, restored *snapshotE
 			return n.ctx.Err()
 		}
 	}
-	kept, err := n.snapshots.readable()
+	kept, err := n.keptSnapshots()
 	if err != nil {
-		return n.scrubError("the snapshots cannot be listed", err)
+		return err
 	}
 	at := slices.IndexFunc(kept, func(meta *raft.SnapshotMeta) bool { return meta.ID == snapshot.ID })
 	if at < 0 || n.restores.end.Load() != end {
@@ -80,9 +108,9 @@ func hasSnapshot(list []*raft.SnapshotMeta, id string) bool {
 // closeRemovedSnapshots waits for those who still read a removed snapshot, because an open file keeps its bytes on the disk.
 // It takes the file from a reader that has stopped.
 func (n *Node) closeRemovedSnapshots() error {
-	kept, err := n.snapshots.readable()
+	kept, err := n.keptSnapshots()
 	if err != nil {
-		return n.scrubError("the snapshots cannot be listed", err)
+		return err
 	}
 	readers := slices.DeleteFunc(n.snapshots.readers.all(), func(r *snapshotReader) bool { return hasSnapshot(kept, r.id) })
 	n.awaitProgress(func() (progress uint64, done bool) {
@@ -118,10 +146,10 @@ func (n *Node) copySnapshot(snapshot *raft.SnapshotMeta) {
 		return
 	}
 	// The name of a snapshot ends with the millisecond in which it was begun, and must differ from that of any other.
-	n.pause(time.Millisecond)
-	defer n.pause(time.Millisecond)
+	n.pause(clockTickMost)
+	defer n.pause(clockTickMost)
 	if err := n.writeSnapshotCopy(snapshot.ID); err != nil && n.ctx.Err() == nil {
-		n.log.Warn("the node has only one snapshot until it takes the next", "error", err, "hint", "check the disk")
+		n.log.Warn("the node has only one snapshot until it takes the next", "snapshot", snapshot.ID, "error", err, "hint", "check the disk")
 	}
 }
 
@@ -136,6 +164,9 @@ func (n *Node) writeSnapshotCopy(id string) error {
 	if err != nil {
 		return err
 	}
+	if sink.ID() == id { // removing the copy would remove the original
+		return errors.Join(errors.New("the clock gives the copy the name of the original"), sink.Cancel())
+	}
 	for err == nil {
 		if _, err = io.CopyN(sink, content, roomCheckBytes); err == nil && n.isTight() {
 			err = errors.New("little space is left")
@@ -145,12 +176,14 @@ func (n *Node) writeSnapshotCopy(id string) error {
 		}
 	}
 	if !errors.Is(err, io.EOF) {
-		err = errors.Join(err, sink.Cancel())
-	} else if err = sink.Close(); err == nil {
+		return errors.Join(err, sink.Cancel(), n.stores.Scrub.RemoveSnapshots([]string{sink.ID()})) // on a full volume, Cancel leaves it
+	}
+	err = sink.Close()
+	if err == nil {
 		err = n.cuts.verify(sink.ID())
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("copy snapshot %s: %w", id, err), n.stores.Scrub.RemoveSnapshots([]string{sink.ID()}))
+		return errors.Join(err, n.removeIfSpare(sink.ID(), meta.Index))
 	}
 	n.cuts.proved.Store(new(sink.ID()))
 	return nil
