@@ -105,22 +105,27 @@ func (n *Node) clearLog() (wasCostly bool, err error) {
 		return true, err
 	}
 	planted.Point("scrub-snapshots-removed")
+	err = n.removeReplaced(through, scrub.isAsked)
+	n.copySnapshot(snapshot) // also after a failure, which may last for days
+	if err == nil {
+		n.scrubber.cleared, n.scrubber.begun = scrub.scrubRecord, nil
+	}
+	return true, err
+}
+
+// removeReplaced removes the log through an entry, and what else still holds the bytes of the older data.
+func (n *Node) removeReplaced(through uint64, beforeRecoveries bool) error {
 	if err := n.cutLogThrough(through); err != nil {
-		return true, err
+		return err
 	}
 	planted.Point("scrub-cut")
 	if err := n.stores.Scrub.DropCutEntries(); err != nil {
-		return true, n.scrubError("the old entries of the log cannot be removed", err)
+		return n.scrubError("the old entries of the log cannot be removed", err)
 	}
-	if err := n.stores.Scrub.RemoveCopies(scrub.isAsked); err != nil {
-		return true, n.scrubError("an old copy of the data cannot be removed", err)
+	if err := n.stores.Scrub.RemoveCopies(beforeRecoveries); err != nil {
+		return n.scrubError("an old copy of the data cannot be removed", err)
 	}
-	if err := n.closeRemovedSnapshots(); err != nil {
-		return true, err
-	}
-	n.copySnapshot(snapshot)
-	n.scrubber.cleared, n.scrubber.begun = scrub.scrubRecord, nil
-	return true, nil
+	return n.closeRemovedSnapshots()
 }
 
 // beginScrub fixes the entry that a scrub covers, and separates the log up to it from what follows.

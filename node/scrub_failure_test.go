@@ -81,6 +81,25 @@ func TestAScrubThatKeepsFailingBeginsOnlyOneSegment(t *testing.T) {
 	})
 }
 
+// keepingCopies fails each scrub after it has cut the log.
+type keepingCopies struct{ node.ScrubStore }
+
+func (keepingCopies) RemoveCopies(bool) error { return fs.ErrPermission }
+
+// P21: such a failure may last for days.
+func TestAScrubThatFailsAfterItsCutStillLeavesTwoSnapshots(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, disk := startAlone(t, func(s *node.Stores) { s.Scrub = keepingCopies{s.Scrub} })
+		askForScrub(t, c.WaitLeader().Node)
+		time.Sleep(time.Minute)
+		if _, err := disk.EmptySnapshot(); err != nil {
+			t.Fatal(err)
+		}
+		mustRestartWhole(t, c)
+	})
+}
+
 // spoilingSnapshots stores a wrong byte in front of each snapshot, for a time.
 type spoilingSnapshots struct {
 	raft.SnapshotStore

@@ -146,7 +146,9 @@ func (n *Node) copySnapshot(snapshot *raft.SnapshotMeta) {
 		return
 	}
 	// The name of a snapshot ends with the millisecond in which it was begun, and must differ from that of any other.
-	n.pause(clockTickMost)
+	if !n.pause(clockTickMost) {
+		return
+	}
 	defer n.pause(clockTickMost)
 	if err := n.writeSnapshotCopy(snapshot.ID); err != nil && n.ctx.Err() == nil {
 		n.log.Warn("the node has only one snapshot until it takes the next", "snapshot", snapshot.ID, "error", err, "hint", "check the disk")
