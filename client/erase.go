@@ -31,8 +31,8 @@ type Erased struct {
 	Running uint64 // attempts that were stopped
 	Copies  uint64 // inputs that triggers had copied from them
 
-	Matches    []string // the first 100 records
-	Citing     []string // the first 100 records that stay, although they cite those or were sent to or from their items
+	Matches    []string // the first 100 of those records and results
+	Citing     []string // the first 100 records that stay, and that may quote those
 	MoreCiting uint64
 	Boards     []string // other boards, such as forks, on which a target matches too
 	Below      []string // patterns of deeper keys that stay, such as a/*/** for the target a/*

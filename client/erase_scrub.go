@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -131,5 +132,5 @@ func (s Scrub) unfinished() error {
 		nodes = append(nodes, fmt.Sprintf("node %s may still hold the text, because %s", p.Node, p.Why))
 	}
 	res := &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Field: FieldUnscrubbed, Version: s.Point, Message: strings.Join(nodes, "; ")}
-	return &Error{Result: hint.Set(res, hint.New("the nodes go on by themselves, and one that is down scrubs when it returns; to wait again: {scrub-wait}"))}
+	return &Error{Result: hint.Set(res, hint.New("the nodes go on by themselves, and one that is down scrubs when it returns; to wait again: {scrub-await $point}", strconv.FormatUint(s.Point, 10)))}
 }

@@ -13,7 +13,7 @@ import (
 // A Preview says what an erasure would remove, and what it would leave.
 type Preview struct {
 	Tally   *boardpb.Tally // the sum of the tallies of its steps
-	Matches []string       // the first records that the targets name
+	Matches []string       // the first records that go: those that the targets name, and then the results of their items
 	Staying []string       // in order: the refs of the records that may repeat what goes, as far as the caller may see them
 }
 
@@ -41,16 +41,33 @@ func PreviewOf(b *state.Board, actor *boardpb.Actor, targets []string) (*Preview
 	return &Preview{Tally: p.tally, Matches: p.matches, Staying: p.stayingIn(b.Scope())}, nil
 }
 
-// MatchesAny tells whether one of some valid targets matches a record of a board that is not erased yet.
-func MatchesAny(b *state.Board, targets []string) bool {
+// MatchesAny tells whether one of some valid targets, which are meant for the board source, matches a record of another board that
+// is not erased yet.
+func MatchesAny(source, b *state.Board, targets []string) bool {
 	return slices.ContainsFunc(targets, func(text string) bool {
 		t, _ := state.ParseTarget(text)
+		if !meansTheSame(source, b, t.Ref) {
+			return false
+		}
 		p := newPreviewer(b, nil)
 		if found := p.target(t); !found || t.IsPattern() {
 			return found
 		}
 		return p.tally.Purged > 0 || p.isUsed(selectRecord(t.Ref))
 	})
+}
+
+// meansTheSame tells whether a ref names the same record on two boards. Each board numbers its own messages and files.
+func meansTheSame(a, b *state.Board, ref state.Ref) bool {
+	if ref.Kind == state.RefMessage {
+		inA, inB := a.Message(sequenceOf(ref)).GetMessage(), b.Message(sequenceOf(ref)).GetMessage()
+		return inA.GetRev() == inB.GetRev() && inA.GetWallMs() == inB.GetWallMs()
+	}
+	if n, isID := state.ParseFileID(ref.Key); isID && ref.Kind == state.RefFile {
+		inB, _ := b.FilesNamed(a.File(n).GetPath())
+		return slices.Contains(inB, n)
+	}
+	return true
 }
 
 // A previewer counts what an erasure would remove, as its eraser would. It has a method for each kind of target, with the name
@@ -79,6 +96,8 @@ func newPreviewer(b *state.Board, targets []string) *previewer {
 func (p *previewer) target(t state.Target) (found bool) {
 	switch t.Ref.Kind {
 	case state.RefKey:
+		p.noteAttempts(p.b.Lease(t.Ref.Key))
+		p.noteAttempts(p.b.Lease(p.b.HeaderAt(t.Ref.Key, t.Ref.Number).GetForClaim().GetKey()))
 		return p.version(t.Ref)
 	case state.RefMessage:
 		p.noteNear(digestsOf(p.b, t.Ref)...)
@@ -96,6 +115,7 @@ func (p *previewer) target(t state.Target) (found bool) {
 func (p *previewer) keys(actor *boardpb.Actor) (refused *boardpb.Result) {
 	for _, pattern := range p.patterns {
 		p.follow(selectKeys(pattern))
+		p.b.LastingWork(pattern, func(ref state.Ref) { p.noteNear(ref.String()) })
 		eachCopiedResult(p.b, pattern, func(cause string) {
 			ref, _ := state.ParseRef(cause)
 			p.noteGone(ref)
@@ -131,6 +151,10 @@ func (p *previewer) record(ref state.Ref) (isNew bool) {
 
 func (p *previewer) count(ref state.Ref) {
 	p.tally.Purged++
+	p.list(ref)
+}
+
+func (p *previewer) list(ref state.Ref) {
 	if len(p.matches) < ListedMatches {
 		p.matches = append(p.matches, shortRef(ref.String()))
 	}
@@ -140,6 +164,7 @@ func (p *previewer) count(ref state.Ref) {
 func (p *previewer) result(ref state.Ref) (isNew bool) {
 	if isNew = p.noteGone(ref); isNew {
 		p.tally.PurgedResults++
+		p.list(ref)
 	}
 	return isNew
 }
@@ -209,10 +234,7 @@ func (p *previewer) noteCiting(ref, citing string) {
 		p.noteGone(refOf(header))
 		p.tally.Withdrawn++
 		p.tally.Held += locksHeld(unfinishedItemOf(p.b, refOf(header)))
-		// The item stays, and the steps, logs and reasons of its attempts may quote the input.
-		if l := p.b.Lease(header.Key); len(l.GetPrevious()) > 0 || locksHeld(l) > 0 {
-			p.noteNear(state.Ref{Kind: state.RefKey, Key: header.Key}.String())
-		}
+		p.noteAttempts(p.b.Lease(header.Key))
 	case p.mayRepeat(citing, header):
 		p.near[citing] = true
 	}
@@ -224,38 +246,6 @@ func (p *previewer) mayRepeat(citing string, header *boardpb.Entry) bool {
 		return !p.b.Message(n).GetErased()
 	}
 	return hasText(header)
-}
-
-// noteItem notes the children of a key that goes, if it is an item.
-func (p *previewer) noteItem(key string) {
-	l := p.b.Lease(key)
-	if !l.GetPosted() {
-		return
-	}
-	p.items[key] = true
-	p.oldestRev = min(p.oldestRev, p.b.FirstRevOf(key))
-	noteChild := func(child string) bool {
-		if p.b.Lease(child).GetPosted() {
-			p.near[state.Ref{Kind: state.RefKey, Key: child}.String()] = true
-		}
-		return true
-	}
-	p.b.LinkedChildren(l, noteChild)
-	p.b.MarkedChildren(key, noteChild)
-}
-
-// findMessagesOfItems notes the messages to and from the items that go.
-func (p *previewer) findMessagesOfItems() {
-	if len(p.items) == 0 {
-		return
-	}
-	isGone := func(item *boardpb.ItemRef) bool { return p.items[item.GetKey()] }
-	p.b.MessagesSince(p.oldestRev, func(posted *boardpb.Posted) {
-		m := posted.Message
-		if keepsText := !posted.Erased && posted.Archived == nil; keepsText && (isGone(m.FromItem) || slices.ContainsFunc(m.ToItems, isGone)) {
-			p.near[state.MessageKey(m.Sequence)] = true
-		}
-	})
 }
 
 // stayingIn lists the near records that stay, and that a scope reaches. One that is limited to keys reaches nothing else.

@@ -31,12 +31,32 @@ func (b *board) followWork(p *packed, isKept bool) {
 	if p.lists&isForOtherKey == 0 {
 		return
 	}
-	item, version := p.writtenFor(), sparedKey(p.key(), p.Version)
+	var header boardpb.Entry
+	p.readHeader(&header)
+	item, version := header.ForClaim.GetKey(), sparedKey(p.key(), p.Version)
+	if header.Keep {
+		item = lastingPrefix + item
+	}
 	if isKept {
 		b.work.add(item, version)
 	} else {
 		b.work.remove(item, version)
 	}
+}
+
+// lastingPrefix sets apart in board.work the versions that are to outlast their item, such as a job's update of a shared counter.
+// Others rely on them, so an erasure of the item only names them. Seek passes over such a prefix.
+const lastingPrefix = "lasting:"
+
+// LastingWork visits the versions that were written for the items of a pattern, and that are to outlast them.
+func (b *Board) LastingWork(p Pattern, each func(Ref)) {
+	eachPair(treesOf(b).work, lastingPrefix+p.Prefix(), func(item, version string) bool {
+		if p.Match(strings.TrimPrefix(item, lastingPrefix)) {
+			key, number, _ := strings.Cut(version, "\x00")
+			each(Ref{Kind: RefKey, Key: key, Number: binary.BigEndian.Uint64([]byte(number))})
+		}
+		return true
+	})
 }
 
 // Seek takes one step of a walk over the keys of an index that match a pattern. It looks at the first key from a place on, and

@@ -205,6 +205,11 @@ func recordsOfItem(waits *stringSet, item string, each func(job, wait string) bo
 	})
 }
 
+// JobsThatAwaited visits the jobs that have a record of an item, as its parent or from a wait. A job may come twice.
+func (b *Board) JobsThatAwaited(item string, each func(job string)) {
+	recordsOfItem(treesOf(b).awaited, item, func(job, _ string) bool { each(job); return true })
+}
+
 // IsQuotedByWaits tells whether EraseFromWaits would change anything.
 func (x *Txn) IsQuotedByWaits(item string) (found bool) {
 	recordsOfItem(&x.b.suspend.waits.pairs, item, func(job, wait string) bool {

@@ -182,6 +182,7 @@ var Actions = map[string]Action{
 	// The cluster.
 	"status":           {"status", "", readsCluster, "GET /v1/cluster"},
 	"scrub-wait":       {"erase", "--scrub --wait", readsCluster, "POST /v1/cluster/scrub"},
+	"scrub-await":      {"erase", "--scrub-point $1", readsCluster, "GET /v1/cluster/scrub?scrub_point=$1"},
 	"node-list":        {"node list", "", readsCluster, ""},
 	"node-add":         {"node add", "$1", onCluster, ""},
 	"node-remove":      {"node remove", "$1", onCluster, ""},

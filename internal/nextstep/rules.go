@@ -41,6 +41,9 @@ var rules = []rule{
 	{after: "limit_attachments", step: "make_room", tool: askUser},
 	{after: "not_found", when: field("ticket", "resume", "upload"), step: "correct_input", shell: "run the command again, which uploads the file anew"},
 
+	// An erasure's own hint says what else the target may have meant.
+	{after: "not_found", when: field("target"), step: "correct_input"},
+
 	// Waits of jobs, children and answers. Each refusal brings its own hint.
 	{after: "conflict", when: field("not_child", "used_child", "no_signal", "other_signal"), step: "choose_key"},
 	{after: "conflict", when: field("changed_child"), step: "correct_input"},

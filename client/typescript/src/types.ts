@@ -303,7 +303,7 @@ export interface Erased extends Pick<http.Erased, "dry_run" | "bytes" | "matches
   running: number;
   /** The inputs that triggers had copied from them. */
   copies: number;
-  /** The records that stay, although they cite those. */
+  /** The records that stay, and that may quote those. */
   citing: string[];
   /** The other boards, such as forks, on which a target matches too. */
   boards: string[];

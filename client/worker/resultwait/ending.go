@@ -70,6 +70,9 @@ func howToRetry(key string, status boardpb.ItemStatus) *boardpb.Wording {
 // afterRemoval handles an item that was removed before it was read. It returns the result if the watch has seen it.
 func (w *waiter) afterRemoval() (*wirepb.ItemResult, error) {
 	ended, written := w.history.ended, w.history.written
+	if w.history.removed.GetReason() == "erased" {
+		return nil, w.refusal(boardpb.Code_CODE_NOT_FOUND, "removed", w.key+" was erased, with its result", hint.New("ask an operator before you post it again"))
+	}
 	if ended.GetKind() != boardpb.Kind_KIND_COMPLETE {
 		message := fmt.Sprintf("%s was %s, and has no result", w.key, cmp.Or(w.history.removed.Reason, "deleted"))
 		if ended.GetReason() != "" {

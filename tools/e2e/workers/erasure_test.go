@@ -224,7 +224,7 @@ func TestACustomerIsErasedUnderLoadWithANodeDownAndALateResult(t *testing.T) {
 	}
 	s.check(s.cluster.Restart(down))
 	s.check(s.cluster.AwaitBack(ctx, down))
-	s.run("raftboard erase --scrub --wait --backups --yes")
+	s.run(regexp.MustCompile(`raftboard erase --scrub-point \d+`).FindString(stderr))
 	if complete(doomed, "zqgolate") == 0 { // it comes after the scrub, so only its refusal can keep it from the disks
 		t.Error("the board has taken the result of an erased item")
 	}

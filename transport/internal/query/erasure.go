@@ -46,7 +46,7 @@ func otherBoardsWith(b *state.Board, actor *boardpb.Actor, targets []string) (na
 		if name == b.Name() || board.Admit(view.Cluster(), actor, board.Reach{Board: name}) != nil {
 			continue
 		}
-		if erase.MatchesAny(view.Board(name), targets) {
+		if erase.MatchesAny(b, view.Board(name), targets) {
 			names = append(names, name)
 		}
 	}

@@ -62,14 +62,24 @@ func TestAPreviewNamesWhatStaysAsFarAsTheCallerMaySeeIt(t *testing.T) {
 	r := newErasureRig(t, fsm.MaxLevel)
 	for credential, rest := range map[string]string{
 		"":         `citing: ["claims/child", "facts/a@1", "findings/a@1", "msg:1", "msg:2"] boards: "fork"`,
-		"aaaaaaa1": `citing: "facts/a@1"`,
+		"aaaaaaa1": `citing: "facts/a@1" limited: true`,
 	} {
 		want := new(wirepb.ErasureAnswer)
-		r.must(prototext.Unmarshal([]byte(`records: 1 results: 1 copies: 1 matches: "claims/acme" `+rest), want))
+		r.must(prototext.Unmarshal([]byte(`records: 1 results: 1 copies: 1 matches: ["claims/acme", "results/ann/acme"] `+rest), want))
 		got := r.preview(operatorWith(credential), "claims/acme").GetErasure()
 		if want.Bytes = got.GetBytes(); !proto.Equal(got, want) {
 			t.Errorf("credential %q: got %v, want %v", credential, got, want)
 		}
+	}
+}
+
+func TestAPreviewNamesNoBoardWhoseMessageOnlyHasTheSameNumber(t *testing.T) {
+	r := newErasureRig(t, fsm.MaxLevel)
+	r.board = "empty"
+	r.do(`post {content: "unrelated" no_parent: true}`)
+	r.board = "b"
+	if got := r.preview(operatorWith(""), "msg:1").GetErasure().GetBoards(); !slices.Equal(got, []string{"fork"}) {
+		t.Errorf("it names %v", got)
 	}
 }
 

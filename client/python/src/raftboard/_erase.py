@@ -62,8 +62,8 @@ class Erased(Record):
     bytes: int
     running: int  # Attempts that were stopped.
     copies: int  # Inputs that triggers had copied from them.
-    matches: list[str] = field(hash=False)  # The first 100 records.
-    citing: list[str] = field(hash=False)  # The first 100 records that stay, although they cite those.
+    matches: list[str] = field(hash=False)  # The first 100 of those records and results.
+    citing: list[str] = field(hash=False)  # The first 100 records that stay, and that may quote those.
     more_citing: int
     boards: list[str] = field(hash=False)  # Other boards, such as forks, on which a target matches too.
     below: list[str] = field(hash=False)  # Patterns of deeper keys that stay, such as a/*/** for the target a/*.

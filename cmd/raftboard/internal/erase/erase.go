@@ -1,17 +1,18 @@
 package erase
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
-	"raftboard/client/partway"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
@@ -21,7 +22,7 @@ import (
 )
 
 // usualWait is what a bare --wait means. It covers the pause between two scrubs, and a scrub of several gigabytes.
-const usualWait = "5m"
+const usualWait = 5 * time.Minute
 
 const effectOfBackups = "--backups deletes the older scheduled backups of all boards, and the attached files that only they need"
 
@@ -29,9 +30,10 @@ type app struct {
 	console *cli.Console
 	remote  *cli.Remote
 
-	opts      client.EraseOptions
-	yes       bool
-	scrubOnly bool
+	yes, dryRun, backups, scrubOnly bool
+
+	wait  time.Duration
+	point uint64
 }
 
 // Commands returns the top-level commands of this package.
@@ -52,25 +54,32 @@ raftboard erase findings/acme/db@1 --yes --wait`,
 		Args: cobra.ArbitraryArgs, Run: a.run})
 	flags := c.Flags()
 	flags.BoolVar(&a.yes, "yes", false, "erase what matches now")
-	flags.BoolVar(&a.opts.DryRun, "dry-run", false, "show what matches, change nothing, and exit with 0")
-	flags.DurationVar(&a.opts.Wait, "wait", 0, "wait until every node has scrubbed its disk, for "+usualWait+" or as in --wait=1h")
-	flags.Lookup("wait").NoOptDefVal = usualWait
-	flags.BoolVar(&a.opts.Backups, "backups", false, "have each node replace all its scheduled backups, of all boards, with a new one")
+	flags.BoolVar(&a.dryRun, "dry-run", false, "show what matches, change nothing, and exit with 0")
+	flags.DurationVar(&a.wait, "wait", 0, "wait until every node has scrubbed its disk, for 5m or as in --wait=1h")
+	flags.Lookup("wait").NoOptDefVal = usualWait.String()
+	flags.BoolVar(&a.backups, "backups", false, "have each node replace all its scheduled backups, of all boards, with a new one")
 	flags.BoolVar(&a.scrubOnly, "scrub", false, "erase no record, and only scrub what was deleted, purged or refused earlier")
+	flags.Uint64Var(&a.point, "scrub-point", 0, "change nothing, and only wait for the scrub with this number, which an earlier erase has printed")
 	c.ValidArgsFunction = cli.Completer{Remote: remote}.Keys
 	return []*cobra.Command{c}
 }
 
 func (a *app) run(ctx context.Context, targets []string) error {
-	if at := slices.IndexFunc(targets, isDuration); at >= 0 && a.opts.Wait > 0 {
+	if at := slices.IndexFunc(targets, isDuration); at >= 0 && a.wait > 0 {
 		return exitcode.Usagef("--wait="+targets[at], "the time of --wait needs an equals sign here; a key of that name is kv:%s", targets[at])
 	}
+	asksForChange := a.scrubOnly || a.backups || len(targets) > 0
 	switch {
+	case a.point > 0 && asksForChange:
+		return exitcode.Usagef("leave out --scrub-point", "--scrub-point only waits, so it takes no pattern, --scrub or --backups")
+	case a.point > 0:
+		a.wait = cmp.Or(a.wait, usualWait)
+		return a.reportScrub(ctx, "waited", a.point)
 	case a.scrubOnly && len(targets) > 0:
 		return exitcode.Usagef("leave out --scrub", "--scrub takes no pattern, and every erasure scrubs anyway")
-	case a.scrubOnly && a.opts.DryRun:
+	case a.scrubOnly && a.dryRun:
 		return exitcode.Usagef("leave out --dry-run", "--scrub erases no record, so there is nothing to show")
-	case a.scrubOnly && a.opts.Backups && !a.yes:
+	case a.scrubOnly && a.backups && !a.yes:
 		return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "nothing was done, because "+effectOfBackups, "to do that, add --yes")
 	case a.scrubOnly:
 		return a.scrub(ctx)
@@ -86,7 +95,7 @@ func (a *app) run(ctx context.Context, targets []string) error {
 	if err != nil {
 		return err
 	}
-	if a.opts.DryRun || !a.yes {
+	if a.dryRun || !a.yes {
 		return a.preview(ctx, b, targets)
 	}
 	return a.erase(ctx, b, targets)
@@ -98,7 +107,7 @@ func isDuration(arg string) bool {
 }
 
 func (a *app) preview(ctx context.Context, b *client.Board, targets []string) error {
-	found, err := b.Erase(ctx, targets, client.EraseOptions{DryRun: true, Backups: a.opts.Backups})
+	found, err := b.Erase(ctx, targets, client.EraseOptions{DryRun: true, Backups: a.backups})
 	if err != nil {
 		return cli.Refused(err)
 	}
@@ -109,14 +118,14 @@ func (a *app) preview(ctx context.Context, b *client.Board, targets []string) er
 	if err := a.console.Out.Print(render.View{Table: table, Names: found.Matches, Object: render.From(jsonform.Erased(found, true))}); err != nil {
 		return err
 	}
-	if more := found.Records - uint64(len(found.Matches)); more > 0 {
+	if more := found.Records + found.Results - uint64(len(found.Matches)); more > 0 {
 		a.console.Warn("and %d more", more)
 	}
 	a.noteWhatStays(found)
-	if a.opts.Backups {
+	if a.backups {
 		a.console.WarnOfLoss("note: %s", effectOfBackups)
 	}
-	if a.opts.DryRun {
+	if a.dryRun {
 		a.console.Warn("would erase %s", summary(found))
 		return nil
 	}
@@ -126,8 +135,8 @@ func (a *app) preview(ctx context.Context, b *client.Board, targets []string) er
 
 func (a *app) erase(ctx context.Context, b *client.Board, targets []string) error {
 	progress := a.console.NewProgressLine()
-	a.opts.Progress = func(so client.Erased) { progress.Update("erased %s so far", summary(so)) }
-	total, err := b.Erase(ctx, targets, a.opts)
+	total, err := b.Erase(ctx, targets, client.EraseOptions{Backups: a.backups,
+		Progress: func(so client.Erased) { progress.Update("erased %s so far", summary(so)) }})
 	a.console.ShowProgress("")
 	if !total.IsComplete {
 		if total.ScrubPoint > 0 {
@@ -137,45 +146,14 @@ func (a *app) erase(ctx context.Context, b *client.Board, targets []string) erro
 	}
 	text := "erased " + summary(total)
 	a.noteWhatStays(total)
+	if err == nil {
+		total.Scrubbed, err = a.await(ctx, total.ScrubPoint)
+	}
 	if err != nil {
 		a.console.WarnOfLoss("%s", text)
-		partway.Settle(ctx)
 		return cli.Refused(err)
 	}
 	return a.report(text, jsonform.Erased(total, false), total.Scrubbed)
-}
-
-func (a *app) scrub(ctx context.Context) error {
-	cluster, err := a.remote.Cluster(ctx)
-	if err != nil {
-		return err
-	}
-	point, err := cluster.Scrub(ctx, client.ScrubOptions{Backups: a.opts.Backups})
-	if err != nil {
-		return cli.Refused(err)
-	}
-	if a.opts.Wait == 0 {
-		return a.report("asked for a scrub", jsonform.Obj("scrub_point", point), nil)
-	}
-	partway.Settle(ctx)
-	scrubbed, err := cluster.AwaitScrub(ctx, point, a.opts.Wait)
-	if err != nil {
-		return cli.Refused(err)
-	}
-	return a.report("asked for a scrub", jsonform.Scrub(scrubbed), &scrubbed)
-}
-
-// report prints what was done. scrubbed is nil unless the command has waited for the nodes.
-func (a *app) report(text string, whole jsonform.Object, scrubbed *client.Scrub) error {
-	if scrubbed == nil {
-		a.console.Suggest("the nodes now scrub their disks; to wait for that: {scrub-wait}")
-		return a.console.Out.Print(render.View{Text: text, Object: render.From(whole)})
-	}
-	for _, older := range scrubbed.Backups {
-		a.console.WarnOfLoss("warning: node %s has %s in %s that may hold the text; %s", older.Node, cli.CountOf(older.Files, "older backup"), older.Directory,
-			a.console.Hint("an operator of the whole cluster can replace them: {scrub-wait --backups}"))
-	}
-	return a.console.Out.Print(render.View{Text: text + "; every node has scrubbed its disk", Object: render.From(whole)})
 }
 
 // noteWhatStays names the places where the text may live on, since only a person can judge them.
