@@ -24,6 +24,9 @@ func (n *Node) encode(p *proposal, cmd *boardpb.Command) (err error) {
 	p.steps = len(cmd.GetWorkBatch().GetSteps())
 	p.scrubIndex = view.Cluster().GetScrubIndex()
 	p.movesScrubPoint = cmd.GetErase() != nil || cmd.GetScrub() != nil
+	if cmd.GetScrub().GetBackups() { // no board's feed records this, and the scrub removes it from the Raft log
+		n.log.Info("asked to replace the scheduled backups", "by", cmd.Actor.GetPrincipal(), "acting_for", cmd.Actor.GetActingFor())
+	}
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/node"
 	"raftboard/node/nodetest"
 )
@@ -314,7 +315,8 @@ func TestNodesScrubByThemselvesInTurnAndOnlyAfterAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var hours atomic.Int64
 		wall := func() time.Time { return time.Now().Add(time.Duration(hours.Load()) * time.Hour) }
-		c := nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) { cfg.Clock.Wall, cfg.MaxLevel = wall, fsm.MaxLevel-1 }})
+		c := nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) { cfg.Clock.Wall = wall }})
+		scrubbable(c)
 		pass := func(length int) {
 			for range length {
 				hours.Add(1)
@@ -342,6 +344,24 @@ func TestNodesScrubByThemselvesInTurnAndOnlyAfterAChange(t *testing.T) {
 		pass(48)
 		if !slices.Equal(before, states()) {
 			t.Errorf("unchanged nodes went from %+v to %+v", before, states())
+		}
+	})
+}
+
+func TestNoNodeScrubsWhileAnOlderReleaseMayBeAMember(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var hours atomic.Int64
+		wall := func() time.Time { return time.Now().Add(time.Duration(hours.Load()) * time.Hour) }
+		c := nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) { cfg.Clock.Wall, cfg.MaxLevel = wall, state.Level6 }})
+		writeSecret(t, c)
+		time.Sleep(2 * time.Minute)
+		hours.Add(48)
+		time.Sleep(time.Minute)
+		for _, m := range c.Members {
+			if s := m.Node.ScrubState(); s.Count > 0 {
+				t.Errorf("a node has scrubbed: %+v", s)
+			}
 		}
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"raftboard/fsm/state"
 )
 
 const (
@@ -109,7 +111,9 @@ func (t *scrubTiming) isDue() bool {
 func (t *scrubTiming) hasTurn() bool {
 	n := t.n
 	isUnchanged := n.fsm.Applied() <= n.scrubber.cleared.Index
-	if isUnchanged || n.clock.source.Mono()-n.began < scrubAfterStart {
+	// Until the level has risen, a member may run a release that cannot always follow a leader whose log was cut so short.
+	mayHaveOlderPeers := n.fsm.View().Cluster().GetLevel() < state.Level7
+	if isUnchanged || mayHaveOlderPeers || n.clock.source.Mono()-n.began < scrubAfterStart {
 		return false
 	}
 	now := n.clock.source.Wall()
