@@ -279,6 +279,36 @@ func TestAnErasureWaitsForAnEditThatHoldsTheValueUnderHooks(t *testing.T) {
 	}
 }
 
+// An erased item concerns no wait that has left it out. Level 6 has told such waits of an item whose record was gone.
+func TestAnOldLogTellsAWaitOfAForgottenItemThatItHadLeftOut(t *testing.T) {
+	r := newRoomyQueueAt(t, state.Level6)
+	r.must("board.set default tombstones=1 claims/* leased ; plan/* shared")
+	r.must("enqueue claims/p 1")
+	r.must("claim claims/p")
+	r.postChild("claims/c-old", "")
+	r.finishItem("claims/p")
+	r.must("enqueue claims/c-new 1")
+	const jobs = 20
+	for i := range jobs {
+		key := fmt.Sprint("claims/job-", i)
+		r.must("enqueue %s 1", key)
+		r.must(`op wait_for {key: %q generation: %d name: "w" %s}`, key, r.must("claim %s", key).Generation, allParts)
+	}
+	inSmallSteps(r.fsm)
+	r.must("delete claims/c-old")
+	for i := 0; r.board().Lease("claims/c-old") != nil; i++ { // newer tombstones push it out
+		r.must("delete plan/%d if=%d", i, r.must("set plan/%d 1", i).Version)
+	}
+	if r.settle() == 0 {
+		t.Fatal("all waits were told before the item was forgotten")
+	}
+	for i := range jobs {
+		if r.board().Awaited(fmt.Sprint("claims/job-", i), "w", "claims/c-old").GetStatus() != boardpb.Awaited_STATUS_MISSING {
+			t.Errorf("job %d has no record of the item", i)
+		}
+	}
+}
+
 func TestAnErasureWaitsForAForkOfItsBoard(t *testing.T) {
 	t.Parallel()
 	r := newBoardOfJobs(t)

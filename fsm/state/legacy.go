@@ -14,6 +14,10 @@ type leveled interface{ AtLevel(level uint32) bool }
 
 // Rules that ended with level 7.
 
+// waitsTakeInRemovedItems tells whether a wait for a pattern records a matching item as missing, if that item is gone by the time
+// that the wait hears of it.
+func waitsTakeInRemovedItems(in leveled) bool { return !in.AtLevel(Level7) }
+
 // budgetsSkipLearning tells whether a budget that knows no price lets any number of jobs start at once.
 func budgetsSkipLearning(in leveled) bool { return !in.AtLevel(Level7) }
 

@@ -135,6 +135,16 @@ func isOthersChild(w *boardpb.JobWait, l *boardpb.Lease) bool {
 	return l.GetChildOf() != 0 && l.PostedPos < w.GetBeganPos()
 }
 
+// patternLeavesOut tells whether a wait does not take in an item that its pattern matches. A removed item concerns only the waits
+// that have a record of it, and those are listed under its key.
+func (x *Txn) patternLeavesOut(w *boardpb.JobWait, key string) bool {
+	l := x.Lease(key)
+	if l == nil {
+		return !waitsTakeInRemovedItems(x)
+	}
+	return isOthersChild(w, l)
+}
+
 // eachWaitFor visits the waits of other items that cover a key, as they were indexed before this Txn. A wait covers the key by
 // name, or by a pattern that still takes in new items. A wait may come twice. each gets nil for a wait that has been dropped, or
 // that leaves the item out.
@@ -151,8 +161,7 @@ func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.Jo
 			if parent, name, _ := strings.Cut(strings.TrimPrefix(id, retiredPrefix), "\x00"); found && parent != key {
 				x.s.budget.Spend(2 * limits.ReadWork)
 				w := x.JobWait(parent, name)
-				// An erased item concerns only the waits that have a record of it, and those are listed under its key.
-				if heads[i] != key && (x.Lease(key) == nil || isOthersChild(w, x.Lease(key))) {
+				if heads[i] != key && x.patternLeavesOut(w, key) {
 					w = nil
 				}
 				more = each(pair, w)
