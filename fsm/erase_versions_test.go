@@ -15,6 +15,7 @@ import (
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/fsm/view"
 )
 
 // eraseAll takes all steps of an erasure, and sums up their tallies. between, which may be nil, runs after each but the last.
@@ -439,6 +440,35 @@ func TestWhatCitesAnErasedRecordOfAnyKindIsFlagged(t *testing.T) {
 		everyBoardReplays(t, r.fsm.View())
 	}
 	r.wantNoTextOf("secret")
+}
+
+// An agent may have read a record before its erasure, and cite it afterwards.
+func TestALaterCitationOfAnErasedRecordIsRefusedOrFlagged(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.must(`op post {content: "secret" no_parent: true}`)
+	r.must(`op file_create {path: "/shared_memory/a.md" text: "secret"}`)
+	r.must(`op phase_define {phases {id: "p"}}`)
+	r.must(`op phase_write {phase: "p" patch: '{"a":"secret"}' version_read: 0}`)
+	r.must(`set results/w1/version "secret"`)
+	r.must(`set results/w1/key "secret"`)
+	r.eraseAsPreviewed("msg:1", "file:f-1", "phase:p", "results/w1/version@1", "results/w1/key")
+	for _, cited := range []string{"msg:1", "file:f-1@1", "phase:p@1", "kv:results/w1/version@1", "kv:results/w1/key@1"} {
+		got := r.run(`op append {key: "facts/a" value: "1" cites: %q}`, cited)
+		if b := r.board(); got.Code != boardpb.Code_CODE_NOT_FOUND && len(b.Mark(b.EntryAt("facts/a", got.Version)).GetRestsOn()) == 0 {
+			t.Errorf("a citation of %s is answered %v, and is not flagged", cited, got)
+		}
+	}
+}
+
+func TestAPromptDoesNotCallAnErasedMessageInvalidated(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.must(`op post {content: "secret" no_parent: true}`)
+	r.eraseAsPreviewed("msg:1")
+	b := r.board()
+	text, refused := view.Said(b, []view.Saying{{Message: b.Message(1).Message, Mark: b.Mark(b.EntryByRef("msg:1"))}}, false, "")
+	if refused != nil || strings.Contains(text, "invalidated") {
+		t.Errorf("the prompt is %q, %v", text, refused)
+	}
 }
 
 // BenchmarkPreviewAndErase has 1,000 cited keys among others.

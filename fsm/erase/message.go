@@ -37,6 +37,9 @@ func (e *eraser) message(ref state.Ref) (finished bool) {
 	}
 	e.tally.Purged++
 	e.tally.PurgedBytes += x.EraseMessage(n)
+	if p != nil && !x.IsFlaggedErased(ref.String()) { // it can still be cited, by an agent that has read it before
+		x.FlagErased(ref.String())
+	}
 	x.EraseTraces(ref)
 	desk := cmp.Or(p, x.RemovalOf(n)).Message.Desk
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_ERASE, Surface: boardpb.Surface_SURFACE_TRANSCRIPT, Key: ref.String(), Reason: desk})

@@ -54,8 +54,8 @@ func SaidBefore(b *state.Board, rows []Saying, before uint64, nonce string) (str
 		if row.SupersededBy > 0 {
 			fmt.Fprintf(&out, " [superseded by %s]", state.MessageKey(row.SupersededBy))
 		}
-		if row.Mark.GetInvalidation() != nil {
-			fmt.Fprintf(&out, " [invalidated by %s]", row.Mark.Invalidation.Author)
+		if v := row.Mark.GetInvalidation(); v != nil && !v.Erased { // the content says that
+			fmt.Fprintf(&out, " [invalidated by %s]", v.Author)
 		}
 		out.WriteString(rests(row.Mark))
 		text, removed := harmlessLines(m.Content).cut(saidChars)
