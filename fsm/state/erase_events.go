@@ -198,16 +198,17 @@ func goneKeys(p Pattern, changes, notes *eventLog, exists func(key string) bool)
 }
 
 // matchBack calls each for the events whose Key matches a pattern, newest first. It reads only the blocks and the events in
-// which the start of the pattern occurs. each must not keep the event.
+// which the longest fixed part of the pattern occurs. each must not keep the event.
 func (l *eventLog) matchBack(p Pattern, each func(*boardpb.Event)) {
-	ev, prefix := new(boardpb.Event), p.Prefix()
+	ev := new(boardpb.Event)
+	fixed := slices.MaxFunc(strings.Split(p.String(), "*"), func(a, b string) int { return len(a) - len(b) })
 	for _, b := range slices.Backward(l.blocks) {
 		first, end := max(l.first, b.base), min(l.next, b.base+blockSize)
-		if first >= end || !strings.Contains(sharedString((*b.text.Load())[:b.end(end-b.base)]), prefix) {
+		if first >= end || !strings.Contains(sharedString((*b.text.Load())[:b.end(end-b.base)]), fixed) {
 			continue
 		}
 		for o := end; o > first; o-- {
-			if !strings.Contains(sharedString(b.textAt(o-1-b.base)), prefix) {
+			if !strings.Contains(sharedString(b.textAt(o-1-b.base)), fixed) {
 				continue
 			}
 			if l.peek(o-1, ev); p.Match(ev.Key) {
