@@ -64,7 +64,7 @@ func (r expiryRig) keys() uint64 { return r.board().Head().Keys }
 func TestTurningExpiryOnRemovesOldRecordsInBoundedSteps(t *testing.T) {
 	t.Parallel()
 	records := 20_000
-	if testing.Short() || RaceEnabled {
+	if RaceEnabled {
 		records = 5000
 	}
 	for name, key := range map[string]func(int) string{

@@ -23,7 +23,9 @@ type messageSource struct {
 }
 
 func (x *Txn) messageSource() messageSource { return messageSource{&x.b.said, x.Message} }
-func (b *Board) messageSource() messageSource {
+
+// messageSourceOf is no method, because no method of a Board may mention a tree (see publishedTrees).
+func messageSourceOf(b *Board) messageSource {
 	return messageSource{treesOf(b).said, b.Today().Message}
 }
 
@@ -50,7 +52,7 @@ func (x *Txn) EraseMessage(sequence uint64) (bytes uint64) {
 // MessageTextBytes is what EraseMessage would return.
 func (b *Board) MessageTextBytes(sequence uint64) uint64 {
 	if p := b.Message(sequence); p != nil && !p.Erased {
-		return b.messageSource().textBytes(p)
+		return messageSourceOf(b).textBytes(p)
 	}
 	return 0
 }
@@ -127,7 +129,7 @@ func (x *Txn) EraseSourceHashes(sequence uint64) (finished bool) {
 
 // DigestsOf lists the digests that were made from a message, directly or through smaller digests. They may repeat its text.
 func (b *Board) DigestsOf(sequence uint64) []*boardpb.Posted {
-	return b.messageSource().digestsOf(sequence)
+	return messageSourceOf(b).digestsOf(sequence)
 }
 
 func (s messageSource) digestsOf(sequence uint64) (digests []*boardpb.Posted) {
