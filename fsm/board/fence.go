@@ -281,7 +281,7 @@ func checkPartial(x *state.Txn, ref *boardpb.LeaseRef) *boardpb.Result {
 			Generation: l.Generation, Holder: owner}
 	}
 	// The attempt was at an earlier item under this key, which may have been erased.
-	if !mayHaveMadeAttempt(l, ref.Generation) && !takesWorkOfEarlierItems(x) {
+	if !mayHaveMadeAttempt(l, ref.Generation) && !removedItemsTakeLateWork(x) {
 		_, r := fence(x, ref.Key, ref.Generation)
 		return r
 	}

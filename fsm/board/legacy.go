@@ -17,8 +17,8 @@ type leveled interface{ AtLevel(level uint32) bool }
 
 // Rules that ended with level 7.
 
-// takesWorkOfEarlierItems tells whether a key that is posted anew takes late partial work from attempts at the item before.
-func takesWorkOfEarlierItems(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
+// removedItemsTakeLateWork tells whether an attempt at a deleted or purged item may store partial work once its key is in use again.
+func removedItemsTakeLateWork(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 
 // hashesLackSubject tells whether a remembered result has only a hash of its command's body, which is never cleared.
 func hashesLackSubject(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
@@ -447,6 +447,3 @@ func (q *queue) pop() (*state.Space, string) {
 	q.pos[first], q.key[first] = q.x.NextQueued(q.spaces[first], q.at)
 	return q.spaces[first], key
 }
-
-// removedItemsTakeLateWork tells whether an attempt at a purged item may store partial work once its key is in use again.
-func removedItemsTakeLateWork(x *state.Txn) bool { return !x.AtLevel(state.Level7) }

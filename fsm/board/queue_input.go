@@ -100,9 +100,9 @@ func checkResultNotNeeded(x *state.Txn, key string) (r *boardpb.Result) {
 	return r
 }
 
-// RemovedOf returns bounds on the number of a pattern's items that were removed, by the command purge or by the setting
-// keep_done. incomplete says that the board may have removed more below feature level 3, where it did not count them. The
-// pattern must be valid.
+// RemovedOf returns bounds on the number of a pattern's items that were removed: by a purge, an erasure, keep_done or keep_ms.
+// incomplete says that the board may have removed more below feature level 3, where it did not count them. The pattern must be
+// valid.
 func RemovedOf(b *state.Board, pattern string) (atLeast, atMost uint64, incomplete bool) {
 	p, _ := state.ParsePattern(pattern)
 	return b.Removed(p)

@@ -85,7 +85,7 @@ func (d *depth) undo(ev *boardpb.Event) {
 }
 
 func (d *depth) undoDelete(ev *boardpb.Event) {
-	if ev.Reason != "" { // only a purge gives a reason, and a purged item was neither waiting nor held
+	if ev.Reason != "" { // only a removal gives a reason, and a removed item was neither waiting nor held
 		return
 	}
 	switch d.before(ev).Status() {

@@ -15322,7 +15322,7 @@ func (x *DaySeries) GetEarlier() []byte {
 	return nil
 }
 
-// Removed counts the items that purge and keep_done have removed from a board (feature level 3).
+// Removed counts the items that purge, erase, keep_done and keep_ms have removed from a board (feature level 3).
 type Removed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Groups        []*RemovedGroup        `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`          // at most 64, by segments and then by prefix

@@ -5,12 +5,6 @@ import "slices"
 // A record leaves traces outside its own tables: texts in its events, and the hashes of the commands that wrote it, from which
 // a short secret can be guessed. An erasure names its records while it runs, and its commit removes their traces.
 
-// erasedTraces is what a Txn has named.
-type erasedTraces struct {
-	records []erasedRecord
-	byErase bool // the command is an erase
-}
-
 // erasedRecord names a record as its events do. Version 0 stands for all versions.
 type erasedRecord struct {
 	key     string
@@ -24,14 +18,11 @@ type erasedRecord struct {
 // The ref is a whole key (RefKey with Number 0, which covers the key's item too), one version of a key, a message, a file by
 // its id, or a phase.
 func (x *Txn) EraseTraces(ref Ref) {
-	if x.erased == nil {
-		x.erased = &erasedTraces{byErase: x.cmd.GetErase() != nil}
-	}
 	record := erasedRecord{key: ref.Key, version: ref.Number}
 	if ref.Kind != RefKey {
 		record = erasedRecord{key: Ref{Kind: ref.Kind, Key: ref.Key}.String()}
 	}
-	x.erased.records = append(x.erased.records, record)
+	x.erased = append(x.erased, record)
 }
 
 // EraseTracesUnder is EraseTraces for the keys that match a pattern and have no record any more, because they were purged or
@@ -83,13 +74,11 @@ func (x *Txn) commitTraces(at uint64) {
 	if b.traces == nil {
 		b.traces = newTraceIndex(b)
 	}
-	records := slices.Compact(x.erased.records)
+	records := slices.Compact(x.erased)
 	x.blankEvents(&b.changes, &b.traces.changes, records)
 	x.blankEvents(&b.notes, &b.traces.notes, records)
 	for _, record := range records {
 		x.clearHashes(at, SubjectOf(record.key).number())
 	}
-	if x.erased.byErase {
-		x.clearHashes(at, anySubject)
-	}
+	x.clearHashes(at, anySubject)
 }

@@ -116,8 +116,11 @@ func (b *board) recountKeys(old, named *replacedList) *currentItems {
 func (b *board) recountCites() {
 	ancestryTable.on(b).scan(func(_ string, r *Record[*boardpb.Ancestry]) bool { b.indexAncestry(r.newest(), +1); return true })
 	entryTable.on(b).scan(func(_ string, r *Record[*Key]) bool { b.followCites(nil, r.newest()); return true })
-	sparedTable.on(b).scan(func(_ string, r *Record[*packed]) bool { b.cite(r.newest().header(), true); return true })
-	sparedTable.on(b).scan(func(_ string, r *Record[*packed]) bool { b.followWork(r.newest(), true); return true })
+	sparedTable.on(b).scan(func(_ string, r *Record[*packed]) bool {
+		b.cite(r.newest().header(), true)
+		b.followWork(r.newest(), true)
+		return true
+	})
 	messageTable.on(b).scan(func(_ string, r *Record[*boardpb.Posted]) bool {
 		b.cite(messageEntry(r.newest().Message), true)
 		return true

@@ -24,7 +24,7 @@ type Txn struct {
 	events  []*boardpb.Event
 	matched int // so many of them have been compared with the triggers
 	earlier earlierSteps
-	erased  *erasedTraces // nil unless it erases
+	erased  []erasedRecord // whose traces go at Commit
 
 	unpacked   unpackedLeases
 	source     leasePeek       // see itemOf
