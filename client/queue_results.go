@@ -111,7 +111,7 @@ func (b *Board) resultRows(ctx context.Context, q *wirepb.ResultsQuery, opts Rea
 
 func warnOfRemoved(pattern string, removed *wirepb.RemovedCount) {
 	if removed.GetAtMost() > 0 {
-		slog.Warn("raftboard: the results of "+pattern+" lack the items that purge or keep_done has removed",
+		slog.Warn("raftboard: the results of "+pattern+" lack the items that purge, erase, keep_done or keep_ms has removed",
 			"at_least", removed.AtLeast, "at_most", removed.AtMost)
 	}
 }

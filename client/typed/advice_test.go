@@ -187,7 +187,7 @@ func TestResultsLogsThatItemsWereRemoved(t *testing.T) {
 	wantError(t, typed.Work(t.Context(), board, typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}, returnInput[int]), nil)
 	_, err := board.Client().Purge(t.Context(), "claims/*", client.PurgeOptions{})
 	wantError(t, err, nil)
-	const warning = "claims/* lack the items that purge or keep_done has removed at_least=1 at_most=1"
+	const warning = "claims/* lack the items that purge, erase, keep_done or keep_ms has removed at_least=1 at_most=1"
 
 	logged := untilLogged(t)
 	for result, err := range typed.Results[int](t.Context(), board, "claims/*") {

@@ -74,7 +74,7 @@ export async function* readResults<Row>(session: Session, pattern: string, optio
     const page = await session.send("GET", "results", { query: { pattern, after, outdated: outdated || undefined, limit: 1000 }, signal });
     if (!after && !page.results.length) await refuseNameOfQueue(session, pattern, { signal, headers });
     if (page.removed || page.removed_at_most || page.removed_incomplete) {
-      session.warnSeldom(`removed ${pattern}`, `the results of ${pattern} lack items that a purge or keep_done has removed`);
+      session.warnSeldom(`removed ${pattern}`, `the results of ${pattern} lack items that purge, erase, keep_done or keep_ms has removed`);
     }
     for (const row of page.results) {
       for (const warning of [...(row.input_warnings ?? []), ...(row.result_warnings ?? [])]) session.warn(`${row.key}: ${warning}`);

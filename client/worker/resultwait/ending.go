@@ -82,7 +82,7 @@ func (w *waiter) afterRemoval() (*wirepb.ItemResult, error) {
 	}
 	// The last value that the watch saw is the result only if the completion wrote it.
 	if written.Rev != ended.Rev || written.Entry.Version != ended.Version {
-		return nil, w.refusal(boardpb.Code_CODE_NOT_FOUND, "removed", w.key+" was done, but keep_done, a purge or a delete removed it before its result could be read",
+		return nil, w.refusal(boardpb.Code_CODE_NOT_FOUND, "removed", w.key+" was done, but keep_done, keep_ms, a purge or a delete removed it before its result could be read",
 			hint.New("to keep results for a time, set keep_done_ms in place of a small keep_done: {board-settings}"))
 	}
 	return &wirepb.ItemResult{Key: w.key, Status: boardpb.ItemStatus_ITEM_STATUS_DONE, InputGone: true,

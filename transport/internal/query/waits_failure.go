@@ -127,7 +127,7 @@ func lackOf(a *boardpb.Awaited) string {
 		}
 		return "no such item was posted, or it has been removed"
 	case boardpb.Awaited_STATUS_REMOVED:
-		return "keep_done or a purge may have removed some of its items before the wait began"
+		return "keep_done, keep_ms, an erasure or a purge may have removed some of its items before the wait began"
 	case boardpb.Awaited_STATUS_WRONG_PERSON:
 		return fmt.Sprintf("%s was asked, but %s completed it", a.Assignee, a.By)
 	case boardpb.Awaited_STATUS_INVALIDATED:

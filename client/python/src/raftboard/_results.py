@@ -25,7 +25,7 @@ SHORTEST_PAUSE = 0.01  # The seconds between the first counts of a wait.
 
 @dataclass(frozen=True, kw_only=True)
 class Removed(Record):
-    """The number of a pattern's items that were removed, by a purge or by the setting `keep_done`.
+    """The number of a pattern's items that were removed, by a purge, an erasure or retention.
 
     It is false if no removed item is known. The number is exact if the two bounds are equal and it is not `incomplete`.
     """
@@ -170,7 +170,8 @@ class ResultCalls(Client):
         while True:
             page = await self._send(request)
             if (removed := _removed(page)) and not warned:
-                log.warning("the results of %s lack items that purge or keep_done has removed: %s", pattern, removed)
+                causes = "purge, erase, keep_done or keep_ms"
+                log.warning("the results of %s lack items that %s has removed: %s", pattern, causes, removed)
                 warned = True
             for row in heapq.merge(page["results"], page.get("unfinished", ()), key=lambda row: row["key"]):
                 for warning in (*row.get("input_warnings", ()), *row.get("result_warnings", ())):

@@ -346,7 +346,7 @@ func (a *app) printSheet(kept *spool.Sorted[*wirepb.ItemResult], f resultFlags) 
 func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
 	count := jsonform.RemovedText(removed)
 	if count != "" {
-		a.console.WarnOfLoss("warning: purge or keep_done removed %s of the matching items, so their results are not in this output", count)
+		a.console.WarnOfLoss("warning: purge, erase, keep_done or keep_ms removed %s of the matching items, so their results are not in this output", count)
 	}
 	return count != ""
 }

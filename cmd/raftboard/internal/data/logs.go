@@ -88,7 +88,7 @@ func (a *app) showLogs(ctx context.Context, b *client.Board, q *wirepb.LogsQuery
 	}
 	p.endLine()
 	if p.last != nil && errors.Is(err, client.ErrNotFound) {
-		return cli.Hinted(cli.Refused(err), "it was removed while you followed it, as by purge or keep_done, so its last lines may be missing")
+		return cli.Hinted(cli.Refused(err), "it was removed while you followed it, as by purge, erase or keep_done, so its last lines may be missing")
 	}
 	for _, attempt := range p.last.GetAttempts() {
 		if attempt.FailedFiles > 0 && !a.console.Out.Machine() {
