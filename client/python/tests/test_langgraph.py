@@ -116,6 +116,16 @@ def test_a_query_orders_the_items_and_removes_none(store, monkeypatch):
         assert store.search(("a",), query="cats\n" + "é" * 9000)[0].key == "k6"
 
 
+def test_a_namespace_is_erased_by_its_pattern(store, board):
+    for namespace in ("users", "ann@example"), ("users", "ann@example", "mail"), ("users", "bob@example"):
+        store.put(namespace, "likes", {"drink": "tea"})
+    board.erase(store.pattern_of(("users", "ann@example")))
+    assert store.list_namespaces() == [("users", "bob@example")]
+    for too_wide in (), tuple("abcde"), "ann":
+        with pytest.raises(ValueError, match="1 to 4 labels"):
+            store.pattern_of(too_wide)
+
+
 def test_graphs_share_their_memory(store, bob):
     class State(TypedDict):
         text: str

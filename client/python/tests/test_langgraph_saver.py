@@ -256,6 +256,19 @@ def test_history_can_be_listed_copied_and_deleted(new_saver, board):
     assert not stored(board)
 
 
+def test_a_thread_is_erased_by_its_pattern(on_keys, board):
+    saver, other = on_keys(board), {"configurable": {"thread_id": "other"}}
+    put(saver, {"text": noise(1)}, other)
+    keys_of_other = stored(board)
+    put(saver, {"text": noise(1)})
+    board.erase(saver.pattern_of("t"))
+    assert stored(board) == keys_of_other
+    put(saver, {"text": noise(1)})  # This saver still remembers the erased chunks.
+    assert latest(on_keys(board)) == {"text": noise(1)}
+    with pytest.raises(ValueError, match="erase its item"):
+        RaftboardSaver(board).pattern_of("t")
+
+
 def test_chunks_that_another_saver_deleted_are_sent_again(new_saver):
     saver = new_saver()
     parent = put(saver, {"text": noise(2)}, put(saver, {"text": noise(1)}))

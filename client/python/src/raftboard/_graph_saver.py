@@ -240,6 +240,12 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
                 if (await self._run(self._place().read(group[0].name))).value:
                     raise
 
+    def pattern_of(self, thread_id: str) -> str:
+        """Return the pattern of all keys of a thread, for `board.erase`. Those keys have only a hash of its id."""
+        if not self._prefix:
+            raise ValueError("without a prefix, a thread has no keys of its own: erase its item instead")
+        return f"{self._prefix}/*/{digest(str(thread_id))}/**"
+
     async def adelete_thread(self, thread_id: str) -> None:
         await self._run(self._thread(thread_id).prune())
         if isinstance(place := self._place(), Keys):

@@ -71,6 +71,12 @@ class RaftboardStore(BaseStore):
         """Like `setup`, for asyncio."""
         await self._setup(self._async)
 
+    def pattern_of(self, namespace: tuple[str, ...]) -> str:
+        """Return the pattern of all items in and below a namespace, for `board.erase`. Keys may have hashed labels."""
+        if isinstance(namespace, str) or not 0 < len(namespace) <= _LABELS_IN_KEY:
+            raise ValueError(f"give a tuple of 1 to {_LABELS_IN_KEY} labels, because a key has no more of them")
+        return f"{self._folder(namespace)}/**"
+
     def batch(self, ops: Iterable[Op]) -> list[Result]:
         return drive(self._batch(self._blocking, ops))
 
