@@ -37,6 +37,7 @@ export function erasureTests() {
     await loseAnswer(page);
     await confirm(page, "Erased findings/a@2.");
     await see(page, "a harmless finding");
+    await see(page, "@2 was erased");
     await Promise.all([lacks(page, "hunter2"), lacks(onlooker, "hunter2")]);
     await go(page, "erasing/events?kind=writes");
     await see(page.locator("main tr", { hasText: "erase" }), "findings/a");

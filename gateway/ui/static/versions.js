@@ -51,11 +51,11 @@ export function VersionList({ name, newest, keep }) {
     { on: `${newest} ${version}` },
   );
   /** @param {Version} v */
-  const link = (v) =>
-    v.deleted
-      ? "Deleted"
-      : html`<a class="key" href=${hrefWith({ ...keep, version: v.version, before })} aria-current=${v.version === Number(version ?? newest)}>
+  const link = (v) => {
+    if (v.deleted) return v.erased ? "Erased" : "Deleted";
+    return html`<a class="key" href=${hrefWith({ ...keep, version: v.version, before })} aria-current=${v.version === Number(version ?? newest)}>
         Version ${v.version}</a>`;
+  };
   /** @type {Column<Version>[]} */
   const columns = [
     ["Version", link, "name"],

@@ -27,7 +27,7 @@ const whatStays = ({ citing, more_citing, boards, below, limited }) => [
     more_citing > 0 && html`<p>There are ${number(more_citing)} more.</p>`,
   ],
   notice("The keys below it stay:", below.map(visible)),
-  notice("It stays on these other boards:", boards.map(visible)),
+  notice("These other boards have a record of the same name, which stays:", boards.map(visible)),
   limited && html`<p class="notice warn">Your token is limited, so copies under other keys or on other boards are not listed.</p>`,
 ];
 

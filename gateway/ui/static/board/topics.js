@@ -21,6 +21,7 @@ export async function hrefInTopic(get, { key, version }) {
 
 /** @param {Entry} e */
 function finding(e) {
+  if (e.erased) return empty(`@${e.version} was erased.`);
   if (e.deleted) return empty(html`${e.author} deleted the findings below ${age(e.time)}.`);
   return html`<article class="finding" key=${e.version}>
     <header>${recordLink(`${e.key}@${e.version}`, `@${e.version}`, { topic: e.key })}

@@ -183,7 +183,7 @@ function contentOf(v, claim) {
 const version = (v, role, claim) => html`<article key=${v.version}>
   <header><b>${role ?? `Version ${v.version}`}</b><small>${role && `@${v.version} · `}${v.author} · ${age(v.time)}</small>
     ${!v.deleted && html`<small><a href=${href("board", { ref: `${v.key}@${v.version}` })}>Trace</a></small>`}</header>
-  ${warnings(v)}${v.deleted ? html`<p>Deleted.</p>` : contentOf(v, claim)}
+  ${warnings(v)}${v.deleted ? html`<p>${v.erased ? "Erased." : "Deleted."}</p>` : contentOf(v, claim)}
   ${v.cites && facts({ Cites: refLinks(v.cites) })}
 </article>`;
 
