@@ -60,7 +60,7 @@ func (b *Board) Erase(ctx context.Context, targets []string, opts EraseOptions) 
 	key := stringFrom(ctx, identityKey)
 	mayBeErased := key != "" && !opts.DryRun && errors.Is(err, ErrNotFound)
 	if err != nil && !mayBeErased {
-		return Erased{}, b.withDeeperKeys(ctx, err)
+		return Erased{}, b.withNearbyKeys(ctx, err)
 	}
 	if opts.Backups && found.GetLimited() {
 		return Erased{}, backupsOutOfReach()
@@ -69,6 +69,11 @@ func (b *Board) Erase(ctx context.Context, targets []string, opts EraseOptions) 
 	if total.Below, err = b.leftBelow(ctx, targets); err != nil {
 		return Erased{}, err
 	}
+	above, err := b.leftAbove(ctx, targets)
+	if err != nil {
+		return Erased{}, err
+	}
+	total.Citing = append(above, slices.DeleteFunc(total.Citing, func(ref string) bool { return slices.Contains(above, ref) })...)
 	if opts.DryRun {
 		total.Records, total.Results, total.Bytes, total.Running, total.Copies = found.Records, found.Results, found.Bytes, found.Running, found.Copies
 		return total, nil
@@ -112,17 +117,21 @@ func backupsOutOfReach() error {
 	return &Error{Result: hint.Set(res, hint.New("erase without backups, and ask an operator of the whole cluster to replace them: {scrub-wait --backups}"))}
 }
 
-// withDeeperKeys corrects the hint for a target that matches nothing although there are keys below it. Its caller would conclude that they are gone.
-func (b *Board) withDeeperKeys(ctx context.Context, err error) error {
+// withNearbyKeys corrects the hint for a target that matches nothing although there are keys below or above it. Its caller would
+// conclude that they are gone.
+func (b *Board) withNearbyKeys(ctx context.Context, err error) error {
 	refused, is := errors.AsType[*Error](err)
 	if !is || !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	below, _ := b.leftBelow(ctx, []string{refused.Result.Key}) // if that fails, the refusal is still true
-	if len(below) == 0 {
-		return err
+	target := []string{refused.Result.Key} // if a look fails, the refusal is still true
+	if below, _ := b.leftBelow(ctx, target); len(below) > 0 {
+		return &Error{Result: hint.Set(refused.Result, hint.New("deeper keys exist, and $pattern matches them", below[0]))}
 	}
-	return &Error{Result: hint.Set(refused.Result, hint.New("deeper keys exist, and $pattern matches them", below[0]))}
+	if above, _ := b.leftAbove(ctx, target); len(above) > 0 {
+		return &Error{Result: hint.Set(refused.Result, hint.New("the key $key exists, but ** matches only the keys below it", above[0]))}
+	}
+	return err
 }
 
 // leftBelow finds the keys below a target that no target covers. Whoever erases a/* or a may believe that a/b/c goes too.
@@ -133,18 +142,44 @@ func (b *Board) leftBelow(ctx context.Context, targets []string) (patterns []str
 		if isRefOrDeep || slices.Contains(targets, below) {
 			continue
 		}
-		found, err := b.previewErasure(ctx, below)
-		if survivable(err) { // any other error says that there are no such keys within the caller's reach
+		left, err := b.leftOf(ctx, below, targets)
+		if err != nil {
 			return nil, err
 		}
-		isLeft := func(key string) bool {
-			return !slices.ContainsFunc(targets, func(pattern string) bool { return keynames.Match(pattern, key) })
-		}
-		if slices.ContainsFunc(found.GetMatches(), isLeft) {
+		if len(left) > 0 {
 			patterns = append(patterns, below)
 		}
 	}
 	return patterns, nil
+}
+
+// leftAbove finds the keys in front of a target's /** that no target covers. Whoever erases a/** may believe that a goes too.
+func (b *Board) leftAbove(ctx context.Context, targets []string) (keys []string, _ error) {
+	for _, target := range targets {
+		above, isDeep := strings.CutSuffix(target, "/**")
+		if !isDeep || slices.Contains(targets, above) {
+			continue
+		}
+		left, err := b.leftOf(ctx, above, targets)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, left...)
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), nil
+}
+
+// leftOf returns those of a pattern's first keys that no target covers.
+func (b *Board) leftOf(ctx context.Context, pattern string, targets []string) ([]string, error) {
+	found, err := b.previewErasure(ctx, pattern)
+	if survivable(err) { // any other error says that there are no such keys within the caller's reach
+		return nil, err
+	}
+	isCovered := func(key string) bool {
+		return slices.ContainsFunc(targets, func(target string) bool { return keynames.Match(target, key) })
+	}
+	return slices.DeleteFunc(found.GetMatches(), isCovered), nil
 }
 
 // eraseInSteps opens no loop, because a closed board takes none.

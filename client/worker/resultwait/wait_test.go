@@ -155,6 +155,12 @@ func TestAnItemThatCannotFinishEndsTheWaitWithTheReason(t *testing.T) {
 		deleted := r.start("claims/d", r.post("claims/d"))
 		r.must(r.board.Delete(r.Context(), "claims/d", client.DeleteOptions{}))
 		r.wantFailure(deleted, "removed", "claims/d was deleted")
+
+		erased := r.start("claims/e", r.post("claims/e"))
+		r.must(r.operator.Board("default").Erase(r.Context(), []string{"claims/e"}, client.EraseOptions{}))
+		if advice := r.wantFailure(erased, "removed", "claims/e was erased").Hint; !strings.Contains(advice, "operator") {
+			r.Errorf("the hint would bring the erased text back: %s", advice)
+		}
 	})
 }
 

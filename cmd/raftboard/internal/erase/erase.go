@@ -138,6 +138,9 @@ func (a *app) erase(ctx context.Context, b *client.Board, targets []string) erro
 	total, err := b.Erase(ctx, targets, client.EraseOptions{Backups: a.backups,
 		Progress: func(so client.Erased) { progress.Update("erased %s so far", summary(so)) }})
 	a.console.ShowProgress("")
+	if total.ScrubPoint > 0 { // a second run could no longer list what cites the records that are gone
+		a.noteWhatStays(total)
+	}
 	if !total.IsComplete {
 		if total.ScrubPoint > 0 {
 			a.console.WarnOfLoss("erased at least %s; run the command again with the arguments that still match", summary(total))
@@ -145,7 +148,6 @@ func (a *app) erase(ctx context.Context, b *client.Board, targets []string) erro
 		return cli.Refused(err)
 	}
 	text := "erased " + summary(total)
-	a.noteWhatStays(total)
 	if err == nil {
 		total.Scrubbed, err = a.await(ctx, total.ScrubPoint)
 	}
@@ -169,7 +171,7 @@ func (a *app) noteWhatStays(e client.Erased) {
 		a.console.WarnOfLoss("note: these records stay, and may quote the text: %s%s", strings.Join(e.Citing, ", "), more)
 	}
 	if len(e.Boards) > 0 {
-		a.console.WarnOfLoss("note: these boards have such records too, and each needs an erasure with -b: %s", strings.Join(e.Boards, ", "))
+		a.console.WarnOfLoss("note: these boards have records of the same names; look at them with -b, and erase those that are copies: %s", strings.Join(e.Boards, ", "))
 	}
 	if e.Limited {
 		a.console.WarnOfLoss("note: your token is limited, so copies under other keys or on other boards are not listed; an operator of the whole cluster sees them with --dry-run")
