@@ -61,6 +61,15 @@ func loadsOfEachRecord() map[string]func(r budgetRig) {
 					loop, fmt.Sprintf(`key: "claims/%d"`, i), textOf(2049))
 			})
 		},
+		"partial work": func(r budgetRig) {
+			r.do(levelOf(MaxLevel))
+			long := strings.Repeat(strings.Repeat("k", 59)+"/", 4)
+			loop := r.must(`loop_open {}`).Loop
+			r.must(`loop: %q claim {key: "claims/%sa"}`, loop, long)
+			each(func(int) {
+				r.must(`loop: %q append {key: "facts/%s" value: "1" for_claim {key: "claims/%sa" generation: 1}}`, loop, long[:59], long)
+			})
+		},
 		"waits": func(r budgetRig) {
 			r.do(levelOf(MaxLevel))
 			loop := r.must(`loop_open {}`).Loop

@@ -104,6 +104,7 @@ type board struct {
 	followers     links
 	locks         links           // on paths: by holder, then loop NUL item NUL key
 	work          links           // see followWork
+	workMemory    int             // its price
 	sentBack      links           // by worker, then rev and key
 	expiring      []expiringItems // by namespace
 	retention     Deadline        // when the next of those goes; zero: never

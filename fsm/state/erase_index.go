@@ -37,12 +37,18 @@ func (b *board) followWork(p *packed, isKept bool) {
 	if header.Keep {
 		item = lastingPrefix + item
 	}
+	before := b.work.pairs.Len()
 	if isKept {
 		b.work.add(item, version)
 	} else {
 		b.work.remove(item, version)
 	}
+	// The version has the item's key too, which its live bytes leave out.
+	price := workEntryMemory + int(allocated(uint64(2*len(item)+len(version))))
+	b.workMemory += price * (b.work.pairs.Len() - before)
 }
+
+const workEntryMemory = 48 // the price of an element of board.work, beside its text
 
 // lastingPrefix sets apart in board.work the versions that are to outlast their item, such as a job's update of a shared counter.
 // Others rely on them, so an erasure of the item only names them. Seek passes over such a prefix.

@@ -147,7 +147,7 @@ func (s *State) newScratch() *State {
 	scratch.isScratch = true
 	scratch.cluster = j.Cluster
 	scratch.forkSource = s.forkSource
-	scratch.followDiskBudget()
+	scratch.followPrices()
 	from, to := s.boards[ClusterBoard], scratch.boards[ClusterBoard]
 	to.head.generationFloor = from.head.generationFloor
 	to.tables[partTable.position] = partTable.on(from) // the uploaded parts, which are the input of a restore

@@ -346,7 +346,7 @@ func (l *Loader) Finish(h *boardpb.SnapshotHeader) (*State, error) {
 	}
 	s.cluster, s.applied, s.term = h.Cluster, h.Applied, h.Term
 	s.hashRecord()
-	s.followDiskBudget()
+	s.followPrices()
 	l.settle()
 	for _, b := range s.boards {
 		if planted.Bug("M18") {

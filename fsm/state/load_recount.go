@@ -19,7 +19,7 @@ func (b *board) recount() {
 	b.after = afterIndex{}
 	b.followers, b.doneFollowers = links{}, links{}
 	b.locks = links{}
-	b.sentBack, b.work = links{}, links{}
+	b.sentBack, b.work, b.workMemory = links{}, links{}, 0
 	b.lineage, b.family, b.shownFamily, b.adopted = lineageIndex{}, nil, nil, 0
 	// Methods such as followRuns update an index for a change from an old value to a new one. Here the old value is always nil.
 	runsTable.on(b).scan(func(_ string, r *Record[*boardpb.PatternRuns]) bool { b.followRuns(nil, r.newest()); return true })

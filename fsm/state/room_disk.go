@@ -55,11 +55,11 @@ func (v *View) DiskUsed() uint64 { return v.disk }
 
 func (s *State) hasDiskBudget() bool { return s.diskBudget > 0 }
 
-// followDiskBudget runs after a change of the cluster's record. The prices change when a disk budget begins or ends.
-func (s *State) followDiskBudget() {
-	had := s.hasDiskBudget()
-	s.diskBudget = DiskBudgetOf(s.cluster).Bytes
-	if had == s.hasDiskBudget() {
+// followPrices runs after a change of the cluster's record. The prices change when a disk budget begins or ends, and at level 7.
+func (s *State) followPrices() {
+	hadDiskBudget, pricedWork := s.hasDiskBudget(), s.pricesWork
+	s.diskBudget, s.pricesWork = DiskBudgetOf(s.cluster).Bytes, s.AtLevel(Level7)
+	if hadDiskBudget == s.hasDiskBudget() && pricedWork == s.pricesWork {
 		return
 	}
 	for name, b := range s.boards { // the sums do not depend on the order

@@ -121,6 +121,9 @@ func (s *State) priced(b *board) share {
 	p := share{disk: b.head.liveBytes, exempt: b.pricedExempt(), diskExempt: pastOverhead * uint64(b.leaseTotals.lastStates)}
 	p.memory = uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
 		s.liveMemory(s.knownLiveBytes(b)+b.changes.bytes+b.notes.bytes, b.head.large) + b.storeMemory()
+	if s.pricesWork {
+		p.memory += uint64(b.workMemory)
+	}
 	if part := b.newestPart(); part != nil {
 		p.memory += s.uploadMemory(part, b.carry())
 		p.disk += uploadBytes(part)

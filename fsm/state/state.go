@@ -23,6 +23,7 @@ type State struct {
 	applied, term uint64
 	share                // of all boards
 	diskBudget    uint64 // as the cluster's record gives it; 0: there is none
+	pricesWork    bool   // the memory budget counts board.work
 	deadlines     *schedule
 	grants        newGrants
 	delays        *schedule  // those of the kinds DeadlineDelay, DeadlineWait and DeadlineRate once more
@@ -120,7 +121,7 @@ func (s *State) SetCluster(change func(c *boardpb.ClusterRecord)) {
 	change(c)
 	s.cluster = c
 	s.hashRecord()
-	s.followDiskBudget()
+	s.followPrices()
 }
 
 // SetTime moves board time forward, never backwards (SPEC F-3), and wall time as nextWall says.

@@ -7356,7 +7356,7 @@ func (x *ResultsAnswer) GetLeftOut() []*ItemResult {
 	return nil
 }
 
-// RemovedCount is how many items of a pattern purge and keep_done have removed in the life of the board.
+// RemovedCount is how many items of a pattern purges, erasures and retention have removed in the life of the board.
 // It is exact if the two bounds are equal and incomplete is false.
 type RemovedCount struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
