@@ -3,6 +3,7 @@ package board
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -55,6 +56,9 @@ const FieldTarget = "target"
 func NothingToErase(target string) *boardpb.Result {
 	r := &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: FieldTarget, Key: target,
 		Message: fmt.Sprintf("%+q matches nothing on this board, so nothing was erased", target)}
+	if key, _, isVersion := strings.Cut(target, "@"); isVersion {
+		return hint.Set(r, hint.New("{history $key} shows its versions", strings.TrimPrefix(key, "kv:")))
+	}
 	return hint.Set(r, hint.New("check the board, and correct $target or leave it out; for text that is deleted already, use {scrub-wait}", target))
 }
 

@@ -35,8 +35,14 @@ func isOfRemovedItem(x *state.Txn, ref *boardpb.LeaseRef) bool {
 	return x.IsSkipped(state.Ref{Kind: state.RefLease, Key: ref.Key, Number: ref.Generation})
 }
 
+// fieldRemoved is the case of stale_lease in which the holder must not be advised to save its work.
+const fieldRemoved = "removed"
+
 // describeErasedLease completes the refusal of a holder whose item was erased. Only its loop still knows that it was cancelled.
 func describeErasedLease(x *state.Txn, r *boardpb.Result) {
+	if r.Code == boardpb.Code_CODE_STALE_LEASE && isOfRemovedItem(x, &boardpb.LeaseRef{Key: r.Key, Generation: r.YourGeneration}) {
+		r.Field = fieldRemoved
+	}
 	if r.YourLease != nil || removedItemsTakeLateWork(x) {
 		return
 	}

@@ -213,6 +213,9 @@ const (
 func explainCode(r *boardpb.Result) (message, hint string) {
 	switch r.Code {
 	case boardpb.Code_CODE_STALE_LEASE:
+		if r.Field == fieldRemoved {
+			return fmt.Sprintf("stale lease generation %d of %s: the item was erased or purged", r.YourGeneration, r.Key), "stop this work, and store nothing of it"
+		}
 		return fmt.Sprintf("stale lease generation %d of %s: it was claimed again or taken away, the generation is now %d", r.YourGeneration, r.Key, r.Generation),
 			"stop this work; keep what you found as a result with for_claim"
 	case boardpb.Code_CODE_LEASE_EXPIRED:

@@ -185,6 +185,8 @@ var rules = []rule{
 		tool:  "New work needs a new key. To get a generation for this item, call {bb_claim} with key $key"},
 	{after: "no_lease", step: "claim", shell: "{why $key} shows its state; unless it is done: {claim $key}"},
 	{after: "lease_expired", step: "claim", say: "{claim $key} takes it again, with the next generation", tool: "To take it again, call {bb_claim} with key $key"},
+	{after: "stale_lease", when: field("removed"), step: "other_work", // its text may have been erased
+		tool: "Stop this work, and store nothing of it. To take other work, call {bb_claim} with next"},
 	{after: "stale_lease", step: "save_partial_work",
 		shell: "stop this work; what you found can be kept: {append YOUR_KEY VALUE --for-claim $key --for-claim-gen $generation}",
 		tool:  "Stop this work. To keep what you found, call {bb_append} on a key of your own with for_claim $key and generation $generation"},
