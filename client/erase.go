@@ -114,7 +114,7 @@ func (b *Board) previewErasure(ctx context.Context, targets ...string) (*wirepb.
 func backupsOutOfReach() error {
 	res := &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "backups",
 		Message: "nothing was erased, because backups hold all boards, and this token reaches only a part"}
-	return &Error{Result: hint.Set(res, hint.New("erase without backups, and ask an operator of the whole cluster to replace them: {scrub-wait --backups}"))}
+	return &Error{Result: hint.Set(res, hint.New("erase without backups, and ask an operator of the whole cluster to replace them"))}
 }
 
 // withNearbyKeys corrects the hint for a target that matches nothing although there are keys below or above it. Its caller would

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -73,6 +74,10 @@ func (cl *Cluster) ScrubState(ctx context.Context, point uint64) (Scrub, error) 
 	}
 	// A node that is behind may not know all members, or that the backups are to be replaced.
 	isBehind := status.GetCluster().GetScrubIndex() < point
+	if isUnknownPoint(status, point) {
+		return scrub, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "scrub_point",
+			Message: fmt.Sprintf("this cluster has had no scrub point %d", point), Hint: "give the number from an erasure on this cluster"}}
+	}
 	replacesBackups := status.GetCluster().GetBackupsIndex() >= point
 	for _, node := range status.Nodes {
 		older := backupsBefore(node, point)
@@ -92,6 +97,12 @@ func (cl *Cluster) ScrubState(ctx context.Context, point uint64) (Scrub, error) 
 		}
 	}
 	return scrub, nil
+}
+
+// isUnknownPoint tells whether a point lies beyond the log of every node. It is false while one does not answer.
+func isUnknownPoint(status *wirepb.StatusResponse, point uint64) bool {
+	mayHaveIt := func(node *wirepb.NodeState) bool { return node.Scrub == nil || max(node.LastLog, node.Applied) >= point }
+	return !slices.ContainsFunc(status.Nodes, mayHaveIt)
 }
 
 func whyUnscrubbed(node *wirepb.NodeState, point uint64) string {

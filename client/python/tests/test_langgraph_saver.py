@@ -269,6 +269,18 @@ def test_a_thread_is_erased_by_its_pattern(on_keys, board):
         RaftboardSaver(board).pattern_of("t")
 
 
+def test_a_checkpoint_needs_nothing_older_than_itself_where_keys_expire(on_keys, board, configure):
+    configure("threads/**:keep_ms=30d")
+    saver = on_keys(board)
+    first = put(saver, {"text": noise(1)})
+    older_keys = stored(board)
+    second = put(saver, {"text": noise(1)}, first)
+    board.erase(*older_keys)
+    assert latest(on_keys(board)) == {"text": noise(1)}
+    with pytest.raises(raftboard.Error, match="keep_ms would remove"):
+        put(saver, {}, second, **DELTA)
+
+
 def test_chunks_that_another_saver_deleted_are_sent_again(new_saver):
     saver = new_saver()
     parent = put(saver, {"text": noise(2)}, put(saver, {"text": noise(1)}))

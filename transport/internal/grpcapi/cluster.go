@@ -207,7 +207,7 @@ func (f *ClusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest)
 	if refused != nil && !request.AbandonFiles {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}
-	answer := &wirepb.RemoveResponse{Message: fmt.Sprintf("node %s is removed; its data directory is of no more use", request.Id)}
+	answer := &wirepb.RemoveResponse{Message: fmt.Sprintf("node %s is removed; its data directory is of no more use, and no erasure reaches it", request.Id)}
 	if folder != "" {
 		answer.Message = fmt.Sprintf("node %s is removed; keep %s until `raftboard attachments check --verify` passes without it, "+
 			"because it may hold the only copy of attached files", request.Id, folder)

@@ -24,6 +24,7 @@ from . import _steps
 from ._engine import T, in_thread
 from ._errors import Error, NotFound
 from ._holding import Hold
+from ._patterns import may_overlap
 from ._records import Object, encode
 from ._request import Request, get, post
 from ._session import Session
@@ -87,6 +88,11 @@ class Keys:
             raise Changed(answer)
         return int(answer["results"][0]["version"])
 
+    async def expires(self) -> bool:
+        """Whether the board removes these keys by age."""
+        namespaces = (await self._send(get("schema")))["namespaces"]
+        return any(space.get("keep_ms") and may_overlap(f"{self.prefix}/**", space["pattern"]) for space in namespaces)
+
     def _row(self, row: Object) -> Row:
         return Row(row["key"].removeprefix(f"{self.prefix}/"), row.get("value"), row["version"])
 
@@ -142,6 +148,7 @@ INLINE_BYTES, CHUNK_BYTES = 2048, 16_384  # A growing list writes its last chunk
 MIN_VALUE_LIMIT = 512
 KNOWN_CHUNKS = 50_000
 TRIES = 20
+SETTINGS_TIME = 60  # A saver relies on the board's settings for so many seconds.
 UPLOAD_TIME = 3600  # Pruning treats an upload as abandoned if it began more than so many seconds ago.
 
 _locks: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
@@ -168,6 +175,8 @@ class Memory:
 
     value_limit: int = 8 * CHUNK_BYTES
     chunks: OrderedDict[tuple[int, str, str], tuple[str, Row]] = field(default_factory=OrderedDict)
+    expires: bool = False
+    settings_read_at: float = -math.inf
 
 
 class Records:
@@ -195,6 +204,13 @@ class Records:
     def lock(self) -> asyncio.Lock:
         """Writers wait for each other, because LangGraph stores a node's output and the next state at the same time."""
         return _locks.setdefault((self.place, self.folder), asyncio.Lock())
+
+    async def expires(self) -> bool:
+        """Whether each key goes at an age of its own. A record must then rest on nothing that is older than itself."""
+        memory = self._memory
+        if isinstance(self.place, Keys) and time.monotonic() > memory.settings_read_at + SETTINGS_TIME:
+            memory.expires, memory.settings_read_at = await self.place.expires(), time.monotonic()
+        return memory.expires
 
     async def load(self, row: Row, member: str) -> Any:
         """Return one member of a record, with the content of its chunks put back in."""
@@ -240,6 +256,7 @@ class Records:
         used: dict[str, str] = {}  # The name of each chunk of this record, by the digest of its content.
         new: dict[str, Any] = {}  # The content of each chunk that must be uploaded, by its full name.
         batch = secrets.token_hex(10)
+        shares_chunks = not await self.expires()
 
         def add_check(row: Row) -> bool:
             """Make the commit check the version of `row`. Fail if it has no room, or expects another version."""
@@ -249,7 +266,7 @@ class Records:
         def chunk_for(part: Any) -> str:
             if (key := digest(part)) in used:
                 return used[key]
-            if known := self._memory.chunks.get((*self._scope, key)):
+            if shares_chunks and (known := self._memory.chunks.get((*self._scope, key))):
                 # A known chunk is reused only if the commit can check the version of a record that refers to it.
                 chunk, referrer = known
                 if add_check(referrer):
@@ -456,6 +473,9 @@ class Thread(Records):
                 record["data"] = kept | {index: data[index] for index in data if int(index) < 0 or index not in kept}
             # A delta channel has no value in this checkpoint, so the checkpoint needs its parent.
             if basis != own and set(about["deltas"]) - set(about["channels"]):
+                if await self.expires():
+                    message = "a delta channel needs its thread's old checkpoints, which keep_ms would remove"
+                    raise Error.make("bad_request", message, "use a prefix in a namespace without keep_ms")
                 if (parent := await self.place.read(basis)).value:
                     record["needs"] = digest(basis.split("/")[2:])  # The parent's name without records/THREAD.
                     versions[basis] = parent.version
