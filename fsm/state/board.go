@@ -155,7 +155,6 @@ func newBoard(s *State, name string) *board {
 		meter:   s.meter,
 		name:    name,
 		seed:    maphash.MakeSeed(),
-		wanted:  newWaitOrder(),
 		head:    head{nextQueuePos: 1, oldestAudit: 1, nextAudit: 1, files: newFileHead()},
 		idem:    newIdemOrder(),
 		authors: newAuthors(),

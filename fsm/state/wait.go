@@ -56,8 +56,11 @@ type waitOrder struct {
 	patterns int                  // in watched
 }
 
-func newWaitOrder() waitOrder {
-	return waitOrder{loops: map[string][]uint64{}, ids: map[string]uint64{}, watched: map[uint64][]Watched{}}
+// prepare makes the maps at a board's first wait, which keeps an empty board small.
+func (o *waitOrder) prepare() {
+	if o.ids == nil {
+		o.loops, o.ids, o.watched = map[string][]uint64{}, map[string]uint64{}, map[uint64][]Watched{}
+	}
 }
 
 // ClaimedKeys are the keys that a claim names.
@@ -72,6 +75,7 @@ func ClaimedKeys(o *boardpb.Claim) []string {
 }
 
 func (s *State) followWait(b *board, w *boardpb.Wait, there bool) {
+	b.wanted.prepare()
 	change, deadline := b.wanted.keys.Delete, s.deadlines.Delete
 	if there {
 		change = b.wanted.keys.Insert
