@@ -101,7 +101,9 @@ func (cl *Cluster) ScrubState(ctx context.Context, point uint64) (Scrub, error) 
 
 // isUnknownPoint tells whether a point lies beyond the log of every node. It is false while one does not answer.
 func isUnknownPoint(status *wirepb.StatusResponse, point uint64) bool {
-	mayHaveIt := func(node *wirepb.NodeState) bool { return node.Scrub == nil || max(node.LastLog, node.Applied) >= point }
+	mayHaveIt := func(node *wirepb.NodeState) bool {
+		return node.Scrub == nil || max(node.LastLog, node.Applied) >= point
+	}
 	return !slices.ContainsFunc(status.Nodes, mayHaveIt)
 }
 
