@@ -201,7 +201,7 @@ func TestAScrubLeavesFilesThatNoRecoveryHasNamed(t *testing.T) {
 	t.Parallel()
 	disks := dirsWithLog(t, 1, node.BoltLog)
 	stores, path := disks.stores(0), disks.dirs[0].Path()
-	defer stores.Close()
+	defer func() { _ = stores.Close() }()
 	stays := map[string]bool{
 		"before-recovery-20000101T000000.000Z/raft/log.db": false,
 		"before-recovery-20000101T000000.000Z.tar":         true,

@@ -161,7 +161,7 @@ func (n *Node) writeSnapshotCopy(id string) error {
 	if err != nil {
 		return err
 	}
-	defer content.Close()
+	defer func() { _ = content.Close() }()
 	sink, err := n.cuts.snaps.Create(meta.Version, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, n.transport)
 	if err != nil {
 		return err

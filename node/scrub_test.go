@@ -405,7 +405,7 @@ func TestOnlyALaterErasureRemovesTheDataFromBeforeARecovery(t *testing.T) {
 		if disks.dirs[0], openErr = node.OpenDir(path, node.Want{}); errors.Join(err, openErr) != nil {
 			t.Fatal(err, openErr)
 		}
-		defer disks.dirs[0].Close()
+		defer func() { _ = disks.dirs[0].Close() }()
 		c.Members[0].ID = disks.dirs[0].Identity().NodeID
 		c.Restart(0)
 		time.Sleep(2 * time.Minute)

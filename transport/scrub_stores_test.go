@@ -51,7 +51,7 @@ func TestAScrubReachesValuesIndexesAttachmentsAndBackupsWhileAnOldViewIsHeld(t *
 		c.WaitReady()
 		cl, err := client.Dial(client.Config{Endpoints: []string{c.Addr(0)}, Dialer: c.Dial, As: "ann"})
 		wantError(t, "dial", err, nil)
-		defer cl.Close()
+		defer func() { _ = cl.Close() }()
 		b, dir := cl.Board("default"), c.Member(0).Dir
 		file, err := b.Upload(ctx, "a.txt", strings.NewReader(word), int64(len(word)), client.TransferOptions{})
 		wantError(t, "upload", err, nil)
