@@ -238,6 +238,10 @@ func (s *stage) tell() {
 		time.Sleep(time.Until(began.Add(time.Duration(s.story.At[i]) * time.Millisecond)))
 		r := s.send(s.translated(cmd))
 		s.learn(s.story.Answers[i], r)
+		if cmd.GetErase() != nil || cmd.GetScrub() != nil { // its version is a place in the log, which has more entries with more nodes
+			r = proto.CloneOf(r)
+			r.Version = min(r.Version, 1)
+		}
 		s.lines = append(s.lines, fmt.Sprintf("%d %s", i, s.text(r)))
 	}
 	v := s.leader.View()

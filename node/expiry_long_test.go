@@ -34,24 +34,34 @@ func TestAWeekOfWritesWithExpiryDoesNotFillTheDataDirectory(t *testing.T) {
 			namespaces {pattern: "results/*/**" mode: MODE_OWNED keep_ms: %[1]d}}}`, (24 * time.Hour).Milliseconds())
 		loop := proposeText(t, n, `board: "b" loop_open {ttl_ms: 3600000}`).Loop
 		marker := func(hour int) string { return fmt.Sprintf("customer%03d", hour) }
-		var written, memory []int // every four hours
+		// The disk fills between two scrubs, and an ordinary snapshot may add to that. What a scrub leaves is steadier.
+		var scrubbed, memory [7]int // the last of each day
+		var mostWritten int
+		scrubs := n.ScrubState().Count
 		for hour := range 7 * 24 {
 			writeForCustomer(t, n, loop, hour, fmt.Sprintf("%q", marker(hour)+strings.Repeat("x", 4000)))
 			hours.Add(1)
 			time.Sleep(2 * time.Second)
-			if hour%4 == 3 {
+			day, hasScrubbed := hour/24, n.ScrubState().Count > scrubs
+			scrubs, memory[day] = n.ScrubState().Count, int(n.View().MemoryUsed())
+			if hasScrubbed || hour%4 == 3 {
 				// A record lives for a day, and a scrub comes within another.
-				written = append(written, bytesWritten(t, disks.dirs[0].Path(), marker(hour-2*24)))
-				memory = append(memory, int(n.View().MemoryUsed()))
+				written := bytesWritten(t, disks.dirs[0].Path(), marker(hour-2*24))
+				mostWritten = max(mostWritten, written)
+				if hasScrubbed {
+					scrubbed[day] = written
+				}
 			}
 		}
-		const perDay = 6
-		for what, sizes := range map[string][]int{"disk": written, "memory": memory} {
-			early, late := slices.Max(sizes[2*perDay:4*perDay]), slices.Max(sizes[5*perDay:])
-			t.Logf("%s: at most %d bytes on days 3 and 4, and %d on days 6 and 7", what, early, late)
-			if late > early+early/20 {
-				t.Errorf("%s grows: %v", what, sizes)
+		for what, sizes := range map[string][7]int{"the scrubbed disk": scrubbed, "the memory": memory} {
+			early, late := slices.Max(sizes[2:4]), slices.Max(sizes[5:])
+			t.Logf("%s by day: %v", what, sizes)
+			if late == 0 || late > early+early/6 { // the disk swings by a tenth, and would double without expiry
+				t.Errorf("%s grows", what)
 			}
+		}
+		if least := slices.Max(scrubbed[:]); mostWritten > 2*least {
+			t.Errorf("between two scrubs, the disk grew from %d to %d bytes", least, mostWritten)
 		}
 	})
 }
