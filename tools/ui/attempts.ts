@@ -21,7 +21,7 @@ await hung.finish("tuesday/train", "scout", "complete", {});
 const stopHung = await work(
   "hung",
   "gpu",
-  `"$UI_BINARY" progress "epoch 3 of 9" --count tokens=1200 --count usd=0.0042; echo "waiting for ${MARKUP}" >&2; sleep 900`,
+  `"$UI_BINARY" progress "epoch 3 of 9" --count tokens=1200 --count usd=0.0042; echo "waiting for ${MARKUP}" >&2; sleep 86400`,
 );
 
 export function attemptTests() {
