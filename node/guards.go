@@ -351,6 +351,7 @@ func (g *guardedSnapshots) Create(version raft.SnapshotVersion, index, term uint
 	if g.sends != nil {
 		g.sends.n.noteSnapshotted()
 		k.room = g.sends.n.roomToGoOn
+		k.pace = g.sends.n.newScrubPace()
 		k.progress = &progress{n: g.sends.n, doing: "writing a snapshot"}
 	}
 	return k, nil
@@ -361,6 +362,7 @@ type guardedSink struct {
 	s        *sentinel
 	bytes    int64
 	progress *progress
+	pace     *scrubPace
 	room     func() error // its error ends the snapshot, but not the node; may be nil
 	ended    func()
 }
@@ -382,6 +384,7 @@ func (g *guardedSink) Write(b []byte) (n int, err error) {
 	})
 	g.bytes += int64(n)
 	g.progress.moved(n)
+	g.pace.rest()
 	return n, err
 }
 

@@ -52,6 +52,8 @@ type scrubber struct {
 	state   atomic.Pointer[ScrubState]
 	cleared scrubRecord // how far the log and the snapshots are clean; ahead of state until the further steps have succeeded
 	begun   *begunScrub // nil once its log is cleared
+
+	isSnapshotting atomic.Bool // see scrubPace
 }
 
 // begunScrub is a scrub that has begun its segment of the log. If it fails, the next try goes on with it. A segment for each try

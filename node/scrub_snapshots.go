@@ -28,7 +28,10 @@ func (n *Node) snapshotFrom(index uint64) (*raft.SnapshotMeta, error) {
 	if stored, err := n.newestSnapshotFrom(index); err == nil {
 		return stored, nil
 	}
-	if err := n.takeSnapshot(n.raft.ReloadableConfig().TrailingLogs); err != nil {
+	n.scrubber.isSnapshotting.Store(true)
+	err := n.takeSnapshot(n.raft.ReloadableConfig().TrailingLogs)
+	n.scrubber.isSnapshotting.Store(false)
+	if err != nil {
 		return nil, n.scrubError("no snapshot was taken", err)
 	}
 	planted.Point("scrub-snapshot")

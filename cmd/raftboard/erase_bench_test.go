@@ -28,7 +28,7 @@ func BenchmarkErasure(b *testing.B) {
 			s := startSteering(b, 5)
 			board, loop := s.roomyBoard("erasure")
 			value := fmt.Appendf(nil, "%q", strings.Repeat("x", 254))
-			s.postItems(board, "claims/stay/", records, value)
+			s.postItems(board, "claims/stay-", records, value)
 			leases := s.holdLeases(loop)
 			s.timeErasures(board, value)
 			s.countScrubs(board)
@@ -42,7 +42,7 @@ func BenchmarkErasure(b *testing.B) {
 
 func (s *steeringBench) holdLeases(loop *client.Loop) (leases []*client.Lease) {
 	for range scrubLeases {
-		lease, _, err := loop.ClaimNext(s.b.Context(), "claims/stay/*", client.ClaimOptions{Duration: scrubLease})
+		lease, _, err := loop.ClaimNext(s.b.Context(), "claims/stay-*", client.ClaimOptions{Duration: scrubLease})
 		s.check(err)
 		leases = append(leases, lease)
 	}
@@ -52,10 +52,10 @@ func (s *steeringBench) holdLeases(loop *client.Loop) (leases []*client.Lease) {
 func (s *steeringBench) timeErasures(board *client.Board, value []byte) {
 	ctx, figures := s.b.Context(), roundFigures{}
 	for range s.rounds {
-		s.postItems(board, "claims/gone/", erasedItems, value)
+		s.postItems(board, "claims/gone-", erasedItems, value)
 		s.pause(30 * time.Second) // the nodes rest after a scrub, which would pass for a part of the next one
 		began := time.Now()
-		erased, err := board.Erase(ctx, []string{"claims/gone/*"}, client.EraseOptions{})
+		erased, err := board.Erase(ctx, []string{"claims/gone-*"}, client.EraseOptions{})
 		figures.add("erase-ms", time.Since(began).Seconds()*1000)
 		if s.check(err); erased.Records != erasedItems {
 			s.b.Fatalf("the erasure counted %+v", erased)
@@ -81,11 +81,11 @@ func (s *steeringBench) countScrubs(board *client.Board) {
 		}
 		return counts
 	}
-	s.postItems(board, "claims/gone/", 100, []byte("1"))
+	s.postItems(board, "claims/gone-", 100, []byte("1"))
 	before, last := scrubs(), client.Erased{}
 	for i, pace := 0, time.Tick(600*time.Millisecond); i < 100; i++ {
 		var err error
-		last, err = board.Erase(s.b.Context(), []string{fmt.Sprint("claims/gone/", i)}, client.EraseOptions{})
+		last, err = board.Erase(s.b.Context(), []string{fmt.Sprint("claims/gone-", i)}, client.EraseOptions{})
 		s.check(err)
 		<-pace
 	}
