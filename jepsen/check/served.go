@@ -25,12 +25,15 @@ func (o *Order) findServed(h *history.History) {
 	waiting := map[identity]*history.Applied{} // the claims that wait, and have no grant yet
 	byRev := map[uint64][]*history.Applied{}   // the accepted commands of each rev
 	firstAt := map[int64]*history.Applied{}    // the first command at each board time
+	gaveUpAt := map[uint64]*history.Applied{}  // the last command at each rev that ended a wait, which leaves no event
 	for i := range o.Records {
 		r := &o.Records[i]
 		switch {
 		case r.Command.GetBoard() != h.Run.Board:
 		case beginsToWait(r):
 			waiting[identityOf(r)] = r
+		case r.Command.GetWaitCancel() != nil && r.Result.GetOutcome() == boardpb.Outcome_OUTCOME_CANCELLED:
+			gaveUpAt[r.Result.Rev] = r
 		case r.OK():
 			byRev[r.Result.Rev] = append(byRev[r.Result.Rev], r)
 		}
@@ -49,6 +52,8 @@ func (o *Order) findServed(h *history.History) {
 		isCause := func(r *history.Applied) bool { return caused(r, e) && r.Command.IdempotencyKey == e.IdempotencyKey }
 		if i := slices.IndexFunc(byRev[e.Rev], isCause); i >= 0 {
 			during, cameAfter = byRev[e.Rev][i], true
+		} else if r := gaveUpAt[e.Rev-1]; r != nil && r.T == e.TMs && e.Kind == boardpb.Kind_KIND_LOCK { // those behind it go on
+			during, cameAfter = r, true
 		} else if during == nil || during.T != e.TMs {
 			during, cameAfter = firstAt[e.TMs], false
 		}
