@@ -87,7 +87,7 @@ func (n *night) runPipeline(number int) {
 
 // postPipeline posts the last step first. Nobody works under the name "absent", so what waits for its items must never run.
 func (n *night) postPipeline() {
-	n.must("post", "claims/report", "1", "--after", "claims/page-*")
+	n.must("post", "claims/report", "1", "--after", "claims/page-*", "--accept-gaps") // at the budget, keep_done spares no pages
 	n.must("post", "claims/fetch", "1")
 	n.must("post", "claims/quota", "1")
 	n.must("post", "claims/db-backup", "1", "--for", "absent")
