@@ -176,10 +176,10 @@ func (b *Board) leftOf(ctx context.Context, pattern string, targets []string) ([
 	if survivable(err) { // any other error says that there are no such keys within the caller's reach
 		return nil, err
 	}
-	isCovered := func(key string) bool {
-		return slices.ContainsFunc(targets, func(target string) bool { return keynames.Match(target, key) })
-	}
-	return slices.DeleteFunc(found.GetMatches(), isCovered), nil
+	return slices.DeleteFunc(found.GetMatches(), func(key string) bool {
+		isResult := !keynames.Match(pattern, key) // it goes or stays with its item
+		return isResult || slices.ContainsFunc(targets, func(target string) bool { return keynames.Match(target, key) })
+	}), nil
 }
 
 // eraseInSteps opens no loop, because a closed board takes none.
