@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -34,34 +34,37 @@ func TestAWeekOfWritesWithExpiryDoesNotFillTheDataDirectory(t *testing.T) {
 			namespaces {pattern: "results/*/**" mode: MODE_OWNED keep_ms: %[1]d}}}`, (24 * time.Hour).Milliseconds())
 		loop := proposeText(t, n, `board: "b" loop_open {ttl_ms: 3600000}`).Loop
 		marker := func(hour int) string { return fmt.Sprintf("customer%03d", hour) }
-		// The disk fills between two scrubs, and an ordinary snapshot may add to that. What a scrub leaves is steadier.
-		var scrubbed, memory [7]int // the last of each day
-		var mostWritten int
-		scrubs := n.ScrubState().Count
+		// The log and the snapshots are compared right after a scrub, because snapshots come at random times. The file of
+		// values is compared at its largest, because the garbage collector decides when a value is freed.
+		var scrubbed, values, memory [2]int // on days 3 and 4, and on days 6 and 7
 		for hour := range 7 * 24 {
 			writeForCustomer(t, n, loop, hour, fmt.Sprintf("%q", marker(hour)+strings.Repeat("x", 4000)))
 			hours.Add(1)
+			runtime.GC() // a real node has many collections in an hour
 			time.Sleep(2 * time.Second)
-			day, hasScrubbed := hour/24, n.ScrubState().Count > scrubs
-			scrubs, memory[day] = n.ScrubState().Count, int(n.View().MemoryUsed())
-			if hasScrubbed || hour%4 == 3 {
-				// A record lives for a day, and a scrub comes within another.
-				written := bytesWritten(t, disks.dirs[0].Path(), marker(hour-2*24))
-				mostWritten = max(mostWritten, written)
-				if hasScrubbed {
-					scrubbed[day] = written
-				}
+			// A record lives for a day, and a scrub comes within another.
+			written := func() (inValues, inOthers int) { return bytesWritten(t, disks.dirs[0].Path(), marker(hour-2*24)) }
+			if hour%4 != 3 {
+				continue
+			}
+			inValues, _ := written()
+			period, isCompared := map[int]int{3: 0, 4: 0, 6: 1, 7: 1}[hour/24+1]
+			if !isCompared {
+				continue
+			}
+			values[period], memory[period] = max(values[period], inValues), max(memory[period], int(n.View().MemoryUsed()))
+			if hours.Load() == 4*24 || hours.Load() == 7*24 {
+				awaitScrub(t, c, askForScrub(t, n))
+				_, scrubbed[period] = written()
+				time.Sleep(time.Minute) // the rest after a scrub would otherwise last for half a day of the wall clock
 			}
 		}
-		for what, sizes := range map[string][7]int{"the scrubbed disk": scrubbed, "the memory": memory} {
-			early, late := slices.Max(sizes[2:4]), slices.Max(sizes[5:])
-			t.Logf("%s by day: %v", what, sizes)
-			if late == 0 || late > early+early/6 { // the disk swings by a tenth, and would double without expiry
-				t.Errorf("%s grows", what)
+		for what, sizes := range map[string][2]int{"log and snapshots": scrubbed, "file of values": values, "memory": memory} {
+			early, late := sizes[0], sizes[1]
+			t.Logf("%s: %d bytes, and three days later %d", what, early, late)
+			if early == 0 || late > early+early/20 {
+				t.Errorf("the size of the %s grows", what)
 			}
-		}
-		if least := slices.Max(scrubbed[:]); mostWritten > 2*least {
-			t.Errorf("between two scrubs, the disk grew from %d to %d bytes", least, mostWritten)
 		}
 	})
 }
@@ -82,7 +85,7 @@ func writeForCustomer(t *testing.T, n *node.Node, loop string, customer int, val
 
 // bytesWritten counts the bytes of a directory that are not zero, because the log's files have their full size from the start.
 // No file may hold the text gone.
-func bytesWritten(t *testing.T, dir, gone string) (total int) {
+func bytesWritten(t *testing.T, dir, gone string) (inValues, inOthers int) {
 	t.Helper()
 	synctest.Wait()
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -90,7 +93,11 @@ func bytesWritten(t *testing.T, dir, gone string) (total int) {
 			return err
 		}
 		content, err := os.ReadFile(path)
-		total += len(content) - bytes.Count(content, []byte{0})
+		if written := len(content) - bytes.Count(content, []byte{0}); entry.Name() == "values" {
+			inValues += written
+		} else {
+			inOthers += written
+		}
 		if bytes.Contains(content, []byte(gone)) {
 			t.Errorf("%s still holds %s", path, gone)
 		}
@@ -99,5 +106,5 @@ func bytesWritten(t *testing.T, dir, gone string) (total int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return total
+	return inValues, inOthers
 }
