@@ -19,6 +19,7 @@ var operations = byMessage(
 	cancelItemsOp, retryItemsOp, editItemsOp, queueSetOp,
 	triggerAddOp, triggerRemoveOp, scheduleDueOp,
 	reportOp, reviewOp, movePointerOp, storeStepsOp, addCountsOp, lendBudgetOp, waitForOp, repeatChildrenOp,
+	scopeLeaseOp, emitOp,
 	uploadBeginOp, uploadEndOp, attachmentSweepOp,
 	lockPathsOp, unlockPathsOp, markReadOp,
 	phaseDefineOp, phaseLockOp, phaseRenewOp, phaseUnlockOp, phaseWriteOp, phaseCompleteOp,

@@ -1396,7 +1396,7 @@ func (x ListedItem_Effect) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ListedItem_Effect.Descriptor instead.
 func (ListedItem_Effect) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58, 0}
 }
 
 // Feature level 7.
@@ -1449,7 +1449,7 @@ func (x Lineage_Withdrawn) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Lineage_Withdrawn.Descriptor instead.
 func (Lineage_Withdrawn) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109, 0}
 }
 
 type FollowUp_Kind int32
@@ -1568,7 +1568,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -1939,8 +1939,9 @@ type Command struct {
 	WithReport *Report `protobuf:"bytes,12,opt,name=with_report,json=withReport,proto3" json:"with_report,omitempty"`
 	// Its claims may get items that have files; otherwise those count as assigned to others. The node that takes the
 	// command sets this for a caller that knows attachments. It is no part of the command's identity (feature level 4).
-	TakesAttachments bool      `protobuf:"varint,13,opt,name=takes_attachments,json=takesAttachments,proto3" json:"takes_attachments,omitempty"`
-	Stripped         *Stripped `protobuf:"bytes,14,opt,name=stripped,proto3" json:"stripped,omitempty"` // put in by the leader (feature level 7)
+	TakesAttachments bool          `protobuf:"varint,13,opt,name=takes_attachments,json=takesAttachments,proto3" json:"takes_attachments,omitempty"`
+	Stripped         *Stripped     `protobuf:"bytes,14,opt,name=stripped,proto3" json:"stripped,omitempty"` // put in by the leader (feature level 7)
+	Trace            *TraceContext `protobuf:"bytes,15,opt,name=trace,proto3" json:"trace,omitempty"`       // for the items that an enqueue posts; no part of the command's identity (feature level 7)
 	// Types that are valid to be assigned to Op:
 	//
 	//	*Command_Lead
@@ -2035,6 +2036,8 @@ type Command struct {
 	//	*Command_LendBudget
 	//	*Command_Erase
 	//	*Command_Scrub
+	//	*Command_ScopeLease
+	//	*Command_Emit
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2164,6 +2167,13 @@ func (x *Command) GetTakesAttachments() bool {
 func (x *Command) GetStripped() *Stripped {
 	if x != nil {
 		return x.Stripped
+	}
+	return nil
+}
+
+func (x *Command) GetTrace() *TraceContext {
+	if x != nil {
+		return x.Trace
 	}
 	return nil
 }
@@ -3003,6 +3013,24 @@ func (x *Command) GetScrub() *Scrub {
 	return nil
 }
 
+func (x *Command) GetScopeLease() *ScopeLease {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ScopeLease); ok {
+			return x.ScopeLease
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetEmit() *Emit {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Emit); ok {
+			return x.Emit
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -3395,6 +3423,15 @@ type Command_Scrub struct {
 	Scrub *Scrub `protobuf:"bytes,231,opt,name=scrub,proto3,oneof"`
 }
 
+type Command_ScopeLease struct {
+	// credentials and output of jobs
+	ScopeLease *ScopeLease `protobuf:"bytes,240,opt,name=scope_lease,json=scopeLease,proto3,oneof"`
+}
+
+type Command_Emit struct {
+	Emit *Emit `protobuf:"bytes,241,opt,name=emit,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3579,6 +3616,63 @@ func (*Command_Erase) isCommand_Op() {}
 
 func (*Command_Scrub) isCommand_Op() {}
 
+func (*Command_ScopeLease) isCommand_Op() {}
+
+func (*Command_Emit) isCommand_Op() {}
+
+// TraceContext has the two headers of W3C Trace Context.
+type TraceContext struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Parent        string                 `protobuf:"bytes,1,opt,name=parent,proto3" json:"parent,omitempty"` // traceparent
+	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`   // tracestate
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TraceContext) Reset() {
+	*x = TraceContext{}
+	mi := &file_fsm_pb_board_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TraceContext) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TraceContext) ProtoMessage() {}
+
+func (x *TraceContext) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TraceContext.ProtoReflect.Descriptor instead.
+func (*TraceContext) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *TraceContext) GetParent() string {
+	if x != nil {
+		return x.Parent
+	}
+	return ""
+}
+
+func (x *TraceContext) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
 type Hooked struct {
@@ -3594,7 +3688,7 @@ type Hooked struct {
 
 func (x *Hooked) Reset() {
 	*x = Hooked{}
-	mi := &file_fsm_pb_board_proto_msgTypes[5]
+	mi := &file_fsm_pb_board_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3606,7 +3700,7 @@ func (x *Hooked) String() string {
 func (*Hooked) ProtoMessage() {}
 
 func (x *Hooked) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[5]
+	mi := &file_fsm_pb_board_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +3713,7 @@ func (x *Hooked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hooked.ProtoReflect.Descriptor instead.
 func (*Hooked) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Hooked) GetRejected() string {
@@ -3668,7 +3762,7 @@ type Lead struct {
 
 func (x *Lead) Reset() {
 	*x = Lead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[6]
+	mi := &file_fsm_pb_board_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3680,7 +3774,7 @@ func (x *Lead) String() string {
 func (*Lead) ProtoMessage() {}
 
 func (x *Lead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[6]
+	mi := &file_fsm_pb_board_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3693,7 +3787,7 @@ func (x *Lead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lead.ProtoReflect.Descriptor instead.
 func (*Lead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Lead) GetNodeId() string {
@@ -3722,7 +3816,7 @@ type Tick struct {
 
 func (x *Tick) Reset() {
 	*x = Tick{}
-	mi := &file_fsm_pb_board_proto_msgTypes[7]
+	mi := &file_fsm_pb_board_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3734,7 +3828,7 @@ func (x *Tick) String() string {
 func (*Tick) ProtoMessage() {}
 
 func (x *Tick) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[7]
+	mi := &file_fsm_pb_board_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3747,7 +3841,7 @@ func (x *Tick) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tick.ProtoReflect.Descriptor instead.
 func (*Tick) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Tick) GetCheckIndex() uint64 {
@@ -3781,7 +3875,7 @@ type Level struct {
 
 func (x *Level) Reset() {
 	*x = Level{}
-	mi := &file_fsm_pb_board_proto_msgTypes[8]
+	mi := &file_fsm_pb_board_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3793,7 +3887,7 @@ func (x *Level) String() string {
 func (*Level) ProtoMessage() {}
 
 func (x *Level) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[8]
+	mi := &file_fsm_pb_board_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3806,7 +3900,7 @@ func (x *Level) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Level.ProtoReflect.Descriptor instead.
 func (*Level) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Level) GetLevel() uint32 {
@@ -3826,7 +3920,7 @@ type NodePut struct {
 
 func (x *NodePut) Reset() {
 	*x = NodePut{}
-	mi := &file_fsm_pb_board_proto_msgTypes[9]
+	mi := &file_fsm_pb_board_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3838,7 +3932,7 @@ func (x *NodePut) String() string {
 func (*NodePut) ProtoMessage() {}
 
 func (x *NodePut) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[9]
+	mi := &file_fsm_pb_board_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3851,7 +3945,7 @@ func (x *NodePut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodePut.ProtoReflect.Descriptor instead.
 func (*NodePut) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *NodePut) GetNode() *Node {
@@ -3870,7 +3964,7 @@ type NodeDrop struct {
 
 func (x *NodeDrop) Reset() {
 	*x = NodeDrop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[10]
+	mi := &file_fsm_pb_board_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3882,7 +3976,7 @@ func (x *NodeDrop) String() string {
 func (*NodeDrop) ProtoMessage() {}
 
 func (x *NodeDrop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[10]
+	mi := &file_fsm_pb_board_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3895,7 +3989,7 @@ func (x *NodeDrop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeDrop.ProtoReflect.Descriptor instead.
 func (*NodeDrop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *NodeDrop) GetId() string {
@@ -3918,7 +4012,7 @@ type ClusterSet struct {
 
 func (x *ClusterSet) Reset() {
 	*x = ClusterSet{}
-	mi := &file_fsm_pb_board_proto_msgTypes[11]
+	mi := &file_fsm_pb_board_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3930,7 +4024,7 @@ func (x *ClusterSet) String() string {
 func (*ClusterSet) ProtoMessage() {}
 
 func (x *ClusterSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[11]
+	mi := &file_fsm_pb_board_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3943,7 +4037,7 @@ func (x *ClusterSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterSet.ProtoReflect.Descriptor instead.
 func (*ClusterSet) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ClusterSet) GetGraceMs() int64 {
@@ -3985,7 +4079,7 @@ type CredentialPut struct {
 
 func (x *CredentialPut) Reset() {
 	*x = CredentialPut{}
-	mi := &file_fsm_pb_board_proto_msgTypes[12]
+	mi := &file_fsm_pb_board_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3997,7 +4091,7 @@ func (x *CredentialPut) String() string {
 func (*CredentialPut) ProtoMessage() {}
 
 func (x *CredentialPut) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[12]
+	mi := &file_fsm_pb_board_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4010,7 +4104,7 @@ func (x *CredentialPut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CredentialPut.ProtoReflect.Descriptor instead.
 func (*CredentialPut) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CredentialPut) GetCredential() *Credential {
@@ -4036,7 +4130,7 @@ type CredentialRevoke struct {
 
 func (x *CredentialRevoke) Reset() {
 	*x = CredentialRevoke{}
-	mi := &file_fsm_pb_board_proto_msgTypes[13]
+	mi := &file_fsm_pb_board_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4048,7 +4142,7 @@ func (x *CredentialRevoke) String() string {
 func (*CredentialRevoke) ProtoMessage() {}
 
 func (x *CredentialRevoke) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[13]
+	mi := &file_fsm_pb_board_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4061,7 +4155,7 @@ func (x *CredentialRevoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CredentialRevoke.ProtoReflect.Descriptor instead.
 func (*CredentialRevoke) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CredentialRevoke) GetId() string {
@@ -4085,7 +4179,7 @@ type ForgetLanes struct {
 
 func (x *ForgetLanes) Reset() {
 	*x = ForgetLanes{}
-	mi := &file_fsm_pb_board_proto_msgTypes[14]
+	mi := &file_fsm_pb_board_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4097,7 +4191,7 @@ func (x *ForgetLanes) String() string {
 func (*ForgetLanes) ProtoMessage() {}
 
 func (x *ForgetLanes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[14]
+	mi := &file_fsm_pb_board_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4110,7 +4204,7 @@ func (x *ForgetLanes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetLanes.ProtoReflect.Descriptor instead.
 func (*ForgetLanes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ForgetLanes) GetBoard() string {
@@ -4137,7 +4231,7 @@ type BoardCreate struct {
 
 func (x *BoardCreate) Reset() {
 	*x = BoardCreate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[15]
+	mi := &file_fsm_pb_board_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4149,7 +4243,7 @@ func (x *BoardCreate) String() string {
 func (*BoardCreate) ProtoMessage() {}
 
 func (x *BoardCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[15]
+	mi := &file_fsm_pb_board_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4162,7 +4256,7 @@ func (x *BoardCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardCreate.ProtoReflect.Descriptor instead.
 func (*BoardCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BoardCreate) GetName() string {
@@ -4190,7 +4284,7 @@ type BoardSet struct {
 
 func (x *BoardSet) Reset() {
 	*x = BoardSet{}
-	mi := &file_fsm_pb_board_proto_msgTypes[16]
+	mi := &file_fsm_pb_board_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4202,7 +4296,7 @@ func (x *BoardSet) String() string {
 func (*BoardSet) ProtoMessage() {}
 
 func (x *BoardSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[16]
+	mi := &file_fsm_pb_board_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4215,7 +4309,7 @@ func (x *BoardSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSet.ProtoReflect.Descriptor instead.
 func (*BoardSet) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *BoardSet) GetName() string {
@@ -4249,7 +4343,7 @@ type BoardCompact struct {
 
 func (x *BoardCompact) Reset() {
 	*x = BoardCompact{}
-	mi := &file_fsm_pb_board_proto_msgTypes[17]
+	mi := &file_fsm_pb_board_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4261,7 +4355,7 @@ func (x *BoardCompact) String() string {
 func (*BoardCompact) ProtoMessage() {}
 
 func (x *BoardCompact) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[17]
+	mi := &file_fsm_pb_board_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4274,7 +4368,7 @@ func (x *BoardCompact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardCompact.ProtoReflect.Descriptor instead.
 func (*BoardCompact) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BoardCompact) GetName() string {
@@ -4300,7 +4394,7 @@ type BoardDelete struct {
 
 func (x *BoardDelete) Reset() {
 	*x = BoardDelete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[18]
+	mi := &file_fsm_pb_board_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4312,7 +4406,7 @@ func (x *BoardDelete) String() string {
 func (*BoardDelete) ProtoMessage() {}
 
 func (x *BoardDelete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[18]
+	mi := &file_fsm_pb_board_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4325,7 +4419,7 @@ func (x *BoardDelete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardDelete.ProtoReflect.Descriptor instead.
 func (*BoardDelete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *BoardDelete) GetName() string {
@@ -4347,7 +4441,7 @@ type BoardFork struct {
 
 func (x *BoardFork) Reset() {
 	*x = BoardFork{}
-	mi := &file_fsm_pb_board_proto_msgTypes[19]
+	mi := &file_fsm_pb_board_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4359,7 +4453,7 @@ func (x *BoardFork) String() string {
 func (*BoardFork) ProtoMessage() {}
 
 func (x *BoardFork) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[19]
+	mi := &file_fsm_pb_board_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4372,7 +4466,7 @@ func (x *BoardFork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardFork.ProtoReflect.Descriptor instead.
 func (*BoardFork) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *BoardFork) GetFrom() string {
@@ -4406,7 +4500,7 @@ type BoardClose struct {
 
 func (x *BoardClose) Reset() {
 	*x = BoardClose{}
-	mi := &file_fsm_pb_board_proto_msgTypes[20]
+	mi := &file_fsm_pb_board_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4418,7 +4512,7 @@ func (x *BoardClose) String() string {
 func (*BoardClose) ProtoMessage() {}
 
 func (x *BoardClose) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[20]
+	mi := &file_fsm_pb_board_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4431,7 +4525,7 @@ func (x *BoardClose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardClose.ProtoReflect.Descriptor instead.
 func (*BoardClose) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *BoardClose) GetName() string {
@@ -4460,7 +4554,7 @@ type RestorePart struct {
 
 func (x *RestorePart) Reset() {
 	*x = RestorePart{}
-	mi := &file_fsm_pb_board_proto_msgTypes[21]
+	mi := &file_fsm_pb_board_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4472,7 +4566,7 @@ func (x *RestorePart) String() string {
 func (*RestorePart) ProtoMessage() {}
 
 func (x *RestorePart) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[21]
+	mi := &file_fsm_pb_board_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4485,7 +4579,7 @@ func (x *RestorePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestorePart.ProtoReflect.Descriptor instead.
 func (*RestorePart) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RestorePart) GetRestore() string {
@@ -4559,7 +4653,7 @@ type BoardRestore struct {
 
 func (x *BoardRestore) Reset() {
 	*x = BoardRestore{}
-	mi := &file_fsm_pb_board_proto_msgTypes[22]
+	mi := &file_fsm_pb_board_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4571,7 +4665,7 @@ func (x *BoardRestore) String() string {
 func (*BoardRestore) ProtoMessage() {}
 
 func (x *BoardRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[22]
+	mi := &file_fsm_pb_board_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4584,7 +4678,7 @@ func (x *BoardRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRestore.ProtoReflect.Descriptor instead.
 func (*BoardRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BoardRestore) GetName() string {
@@ -4640,7 +4734,7 @@ type ExecutionBegin struct {
 
 func (x *ExecutionBegin) Reset() {
 	*x = ExecutionBegin{}
-	mi := &file_fsm_pb_board_proto_msgTypes[23]
+	mi := &file_fsm_pb_board_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4652,7 +4746,7 @@ func (x *ExecutionBegin) String() string {
 func (*ExecutionBegin) ProtoMessage() {}
 
 func (x *ExecutionBegin) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[23]
+	mi := &file_fsm_pb_board_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4665,7 +4759,7 @@ func (x *ExecutionBegin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionBegin.ProtoReflect.Descriptor instead.
 func (*ExecutionBegin) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ExecutionBegin) GetId() string {
@@ -4695,7 +4789,7 @@ type LoopOpen struct {
 
 func (x *LoopOpen) Reset() {
 	*x = LoopOpen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[24]
+	mi := &file_fsm_pb_board_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4707,7 +4801,7 @@ func (x *LoopOpen) String() string {
 func (*LoopOpen) ProtoMessage() {}
 
 func (x *LoopOpen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[24]
+	mi := &file_fsm_pb_board_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4720,7 +4814,7 @@ func (x *LoopOpen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopOpen.ProtoReflect.Descriptor instead.
 func (*LoopOpen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LoopOpen) GetNonce() string {
@@ -4769,7 +4863,7 @@ type LoopRenewal struct {
 
 func (x *LoopRenewal) Reset() {
 	*x = LoopRenewal{}
-	mi := &file_fsm_pb_board_proto_msgTypes[25]
+	mi := &file_fsm_pb_board_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4781,7 +4875,7 @@ func (x *LoopRenewal) String() string {
 func (*LoopRenewal) ProtoMessage() {}
 
 func (x *LoopRenewal) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[25]
+	mi := &file_fsm_pb_board_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4794,7 +4888,7 @@ func (x *LoopRenewal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopRenewal.ProtoReflect.Descriptor instead.
 func (*LoopRenewal) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LoopRenewal) GetLoop() string {
@@ -4828,7 +4922,7 @@ type LeaseRef struct {
 
 func (x *LeaseRef) Reset() {
 	*x = LeaseRef{}
-	mi := &file_fsm_pb_board_proto_msgTypes[26]
+	mi := &file_fsm_pb_board_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4840,7 +4934,7 @@ func (x *LeaseRef) String() string {
 func (*LeaseRef) ProtoMessage() {}
 
 func (x *LeaseRef) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[26]
+	mi := &file_fsm_pb_board_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4853,7 +4947,7 @@ func (x *LeaseRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRef.ProtoReflect.Descriptor instead.
 func (*LeaseRef) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LeaseRef) GetKey() string {
@@ -4881,7 +4975,7 @@ type LoopKeepalive struct {
 
 func (x *LoopKeepalive) Reset() {
 	*x = LoopKeepalive{}
-	mi := &file_fsm_pb_board_proto_msgTypes[27]
+	mi := &file_fsm_pb_board_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4893,7 +4987,7 @@ func (x *LoopKeepalive) String() string {
 func (*LoopKeepalive) ProtoMessage() {}
 
 func (x *LoopKeepalive) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[27]
+	mi := &file_fsm_pb_board_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4906,7 +5000,7 @@ func (x *LoopKeepalive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopKeepalive.ProtoReflect.Descriptor instead.
 func (*LoopKeepalive) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LoopKeepalive) GetLoops() []*LoopRenewal {
@@ -4940,7 +5034,7 @@ type LoopClose struct {
 
 func (x *LoopClose) Reset() {
 	*x = LoopClose{}
-	mi := &file_fsm_pb_board_proto_msgTypes[28]
+	mi := &file_fsm_pb_board_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +5046,7 @@ func (x *LoopClose) String() string {
 func (*LoopClose) ProtoMessage() {}
 
 func (x *LoopClose) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[28]
+	mi := &file_fsm_pb_board_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +5059,7 @@ func (x *LoopClose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopClose.ProtoReflect.Descriptor instead.
 func (*LoopClose) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LoopClose) GetLoop() string {
@@ -5003,7 +5097,7 @@ type Set struct {
 
 func (x *Set) Reset() {
 	*x = Set{}
-	mi := &file_fsm_pb_board_proto_msgTypes[29]
+	mi := &file_fsm_pb_board_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5015,7 +5109,7 @@ func (x *Set) String() string {
 func (*Set) ProtoMessage() {}
 
 func (x *Set) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[29]
+	mi := &file_fsm_pb_board_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5028,7 +5122,7 @@ func (x *Set) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Set.ProtoReflect.Descriptor instead.
 func (*Set) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Set) GetKey() string {
@@ -5134,7 +5228,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_fsm_pb_board_proto_msgTypes[30]
+	mi := &file_fsm_pb_board_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5146,7 +5240,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[30]
+	mi := &file_fsm_pb_board_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5159,7 +5253,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Append) GetKey() string {
@@ -5250,7 +5344,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[31]
+	mi := &file_fsm_pb_board_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5262,7 +5356,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[31]
+	mi := &file_fsm_pb_board_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5275,7 +5369,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Delete) GetKey() string {
@@ -5314,7 +5408,7 @@ type Guard struct {
 
 func (x *Guard) Reset() {
 	*x = Guard{}
-	mi := &file_fsm_pb_board_proto_msgTypes[32]
+	mi := &file_fsm_pb_board_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5326,7 +5420,7 @@ func (x *Guard) String() string {
 func (*Guard) ProtoMessage() {}
 
 func (x *Guard) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[32]
+	mi := &file_fsm_pb_board_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5339,7 +5433,7 @@ func (x *Guard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Guard.ProtoReflect.Descriptor instead.
 func (*Guard) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Guard) GetTest() isGuard_Test {
@@ -5423,7 +5517,7 @@ type VersionIs struct {
 
 func (x *VersionIs) Reset() {
 	*x = VersionIs{}
-	mi := &file_fsm_pb_board_proto_msgTypes[33]
+	mi := &file_fsm_pb_board_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5435,7 +5529,7 @@ func (x *VersionIs) String() string {
 func (*VersionIs) ProtoMessage() {}
 
 func (x *VersionIs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[33]
+	mi := &file_fsm_pb_board_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5448,7 +5542,7 @@ func (x *VersionIs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionIs.ProtoReflect.Descriptor instead.
 func (*VersionIs) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *VersionIs) GetKey() string {
@@ -5493,7 +5587,7 @@ type TxnOp struct {
 
 func (x *TxnOp) Reset() {
 	*x = TxnOp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[34]
+	mi := &file_fsm_pb_board_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5505,7 +5599,7 @@ func (x *TxnOp) String() string {
 func (*TxnOp) ProtoMessage() {}
 
 func (x *TxnOp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[34]
+	mi := &file_fsm_pb_board_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5518,7 +5612,7 @@ func (x *TxnOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TxnOp.ProtoReflect.Descriptor instead.
 func (*TxnOp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *TxnOp) GetOp() isTxnOp_Op {
@@ -5797,7 +5891,7 @@ type Txn struct {
 
 func (x *Txn) Reset() {
 	*x = Txn{}
-	mi := &file_fsm_pb_board_proto_msgTypes[35]
+	mi := &file_fsm_pb_board_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5809,7 +5903,7 @@ func (x *Txn) String() string {
 func (*Txn) ProtoMessage() {}
 
 func (x *Txn) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[35]
+	mi := &file_fsm_pb_board_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5822,7 +5916,7 @@ func (x *Txn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Txn.ProtoReflect.Descriptor instead.
 func (*Txn) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Txn) GetGuards() []*Guard {
@@ -5851,7 +5945,7 @@ type Invalidate struct {
 
 func (x *Invalidate) Reset() {
 	*x = Invalidate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[36]
+	mi := &file_fsm_pb_board_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5863,7 +5957,7 @@ func (x *Invalidate) String() string {
 func (*Invalidate) ProtoMessage() {}
 
 func (x *Invalidate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[36]
+	mi := &file_fsm_pb_board_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5876,7 +5970,7 @@ func (x *Invalidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidate.ProtoReflect.Descriptor instead.
 func (*Invalidate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{36}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Invalidate) GetRef() string {
@@ -5905,7 +5999,7 @@ type Receipts struct {
 
 func (x *Receipts) Reset() {
 	*x = Receipts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[37]
+	mi := &file_fsm_pb_board_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5917,7 +6011,7 @@ func (x *Receipts) String() string {
 func (*Receipts) ProtoMessage() {}
 
 func (x *Receipts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[37]
+	mi := &file_fsm_pb_board_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5930,7 +6024,7 @@ func (x *Receipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipts.ProtoReflect.Descriptor instead.
 func (*Receipts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{37}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Receipts) GetReceipts() []*Receipt {
@@ -5964,7 +6058,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[38]
+	mi := &file_fsm_pb_board_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5976,7 +6070,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[38]
+	mi := &file_fsm_pb_board_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5989,7 +6083,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{38}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Receipt) GetPrincipal() string {
@@ -6060,7 +6154,7 @@ type ReportConflict struct {
 
 func (x *ReportConflict) Reset() {
 	*x = ReportConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[39]
+	mi := &file_fsm_pb_board_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6072,7 +6166,7 @@ func (x *ReportConflict) String() string {
 func (*ReportConflict) ProtoMessage() {}
 
 func (x *ReportConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[39]
+	mi := &file_fsm_pb_board_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6085,7 +6179,7 @@ func (x *ReportConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportConflict.ProtoReflect.Descriptor instead.
 func (*ReportConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{39}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ReportConflict) GetKey() string {
@@ -6125,7 +6219,7 @@ type Claim struct {
 
 func (x *Claim) Reset() {
 	*x = Claim{}
-	mi := &file_fsm_pb_board_proto_msgTypes[40]
+	mi := &file_fsm_pb_board_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6137,7 +6231,7 @@ func (x *Claim) String() string {
 func (*Claim) ProtoMessage() {}
 
 func (x *Claim) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[40]
+	mi := &file_fsm_pb_board_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6150,7 +6244,7 @@ func (x *Claim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim.ProtoReflect.Descriptor instead.
 func (*Claim) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{40}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Claim) GetKey() string {
@@ -6224,7 +6318,7 @@ type ClaimNext struct {
 
 func (x *ClaimNext) Reset() {
 	*x = ClaimNext{}
-	mi := &file_fsm_pb_board_proto_msgTypes[41]
+	mi := &file_fsm_pb_board_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6236,7 +6330,7 @@ func (x *ClaimNext) String() string {
 func (*ClaimNext) ProtoMessage() {}
 
 func (x *ClaimNext) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[41]
+	mi := &file_fsm_pb_board_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6249,7 +6343,7 @@ func (x *ClaimNext) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimNext.ProtoReflect.Descriptor instead.
 func (*ClaimNext) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{41}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ClaimNext) GetPattern() string {
@@ -6313,7 +6407,7 @@ type WaitCancel struct {
 
 func (x *WaitCancel) Reset() {
 	*x = WaitCancel{}
-	mi := &file_fsm_pb_board_proto_msgTypes[42]
+	mi := &file_fsm_pb_board_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6325,7 +6419,7 @@ func (x *WaitCancel) String() string {
 func (*WaitCancel) ProtoMessage() {}
 
 func (x *WaitCancel) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[42]
+	mi := &file_fsm_pb_board_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6338,7 +6432,7 @@ func (x *WaitCancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitCancel.ProtoReflect.Descriptor instead.
 func (*WaitCancel) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{42}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *WaitCancel) GetSeq() uint64 {
@@ -6366,7 +6460,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_fsm_pb_board_proto_msgTypes[43]
+	mi := &file_fsm_pb_board_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6378,7 +6472,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[43]
+	mi := &file_fsm_pb_board_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6391,7 +6485,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{43}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Heartbeat) GetKey() string {
@@ -6437,7 +6531,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_fsm_pb_board_proto_msgTypes[44]
+	mi := &file_fsm_pb_board_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6449,7 +6543,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[44]
+	mi := &file_fsm_pb_board_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6462,7 +6556,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{44}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Release) GetKey() string {
@@ -6552,7 +6646,7 @@ type Complete struct {
 
 func (x *Complete) Reset() {
 	*x = Complete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[45]
+	mi := &file_fsm_pb_board_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6564,7 +6658,7 @@ func (x *Complete) String() string {
 func (*Complete) ProtoMessage() {}
 
 func (x *Complete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[45]
+	mi := &file_fsm_pb_board_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6577,7 +6671,7 @@ func (x *Complete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Complete.ProtoReflect.Descriptor instead.
 func (*Complete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{45}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Complete) GetKey() string {
@@ -6647,7 +6741,7 @@ type Fail struct {
 
 func (x *Fail) Reset() {
 	*x = Fail{}
-	mi := &file_fsm_pb_board_proto_msgTypes[46]
+	mi := &file_fsm_pb_board_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6659,7 +6753,7 @@ func (x *Fail) String() string {
 func (*Fail) ProtoMessage() {}
 
 func (x *Fail) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[46]
+	mi := &file_fsm_pb_board_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6672,7 +6766,7 @@ func (x *Fail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fail.ProtoReflect.Descriptor instead.
 func (*Fail) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{46}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Fail) GetKey() string {
@@ -6742,7 +6836,7 @@ type WorkBatch struct {
 
 func (x *WorkBatch) Reset() {
 	*x = WorkBatch{}
-	mi := &file_fsm_pb_board_proto_msgTypes[47]
+	mi := &file_fsm_pb_board_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6754,7 +6848,7 @@ func (x *WorkBatch) String() string {
 func (*WorkBatch) ProtoMessage() {}
 
 func (x *WorkBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[47]
+	mi := &file_fsm_pb_board_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6767,7 +6861,7 @@ func (x *WorkBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkBatch.ProtoReflect.Descriptor instead.
 func (*WorkBatch) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{47}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *WorkBatch) GetSteps() []*WorkStep {
@@ -6787,6 +6881,7 @@ type WorkStep struct {
 	//	*WorkStep_Release
 	//	*WorkStep_ClaimNext
 	//	*WorkStep_StoreSteps
+	//	*WorkStep_Emit
 	Op isWorkStep_Op `protobuf_oneof:"op"`
 	// With claim_next: the item is to run together with others, which a retried item must not. If the next item or
 	// one that an earlier claim_next got is past its first attempt, the answer is timeout with the field runs_alone.
@@ -6798,7 +6893,7 @@ type WorkStep struct {
 
 func (x *WorkStep) Reset() {
 	*x = WorkStep{}
-	mi := &file_fsm_pb_board_proto_msgTypes[48]
+	mi := &file_fsm_pb_board_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6810,7 +6905,7 @@ func (x *WorkStep) String() string {
 func (*WorkStep) ProtoMessage() {}
 
 func (x *WorkStep) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[48]
+	mi := &file_fsm_pb_board_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6823,7 +6918,7 @@ func (x *WorkStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkStep.ProtoReflect.Descriptor instead.
 func (*WorkStep) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{48}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *WorkStep) GetLoop() string {
@@ -6885,6 +6980,15 @@ func (x *WorkStep) GetStoreSteps() *StoreSteps {
 	return nil
 }
 
+func (x *WorkStep) GetEmit() *Emit {
+	if x != nil {
+		if x, ok := x.Op.(*WorkStep_Emit); ok {
+			return x.Emit
+		}
+	}
+	return nil
+}
+
 func (x *WorkStep) GetJoins() bool {
 	if x != nil {
 		return x.Joins
@@ -6916,6 +7020,10 @@ type WorkStep_StoreSteps struct {
 	StoreSteps *StoreSteps `protobuf:"bytes,7,opt,name=store_steps,json=storeSteps,proto3,oneof"` // feature level 7
 }
 
+type WorkStep_Emit struct {
+	Emit *Emit `protobuf:"bytes,8,opt,name=emit,proto3,oneof"` // feature level 7
+}
+
 func (*WorkStep_Complete) isWorkStep_Op() {}
 
 func (*WorkStep_Fail) isWorkStep_Op() {}
@@ -6925,6 +7033,8 @@ func (*WorkStep_Release) isWorkStep_Op() {}
 func (*WorkStep_ClaimNext) isWorkStep_Op() {}
 
 func (*WorkStep_StoreSteps) isWorkStep_Op() {}
+
+func (*WorkStep_Emit) isWorkStep_Op() {}
 
 // With if_generation, these three are refused as wrong_state if the item has another one (feature level 2).
 type Reopen struct {
@@ -6937,7 +7047,7 @@ type Reopen struct {
 
 func (x *Reopen) Reset() {
 	*x = Reopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	mi := &file_fsm_pb_board_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6949,7 +7059,7 @@ func (x *Reopen) String() string {
 func (*Reopen) ProtoMessage() {}
 
 func (x *Reopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	mi := &file_fsm_pb_board_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6962,7 +7072,7 @@ func (x *Reopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reopen.ProtoReflect.Descriptor instead.
 func (*Reopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{49}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Reopen) GetKey() string {
@@ -6990,7 +7100,7 @@ type ForceRelease struct {
 
 func (x *ForceRelease) Reset() {
 	*x = ForceRelease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	mi := &file_fsm_pb_board_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7002,7 +7112,7 @@ func (x *ForceRelease) String() string {
 func (*ForceRelease) ProtoMessage() {}
 
 func (x *ForceRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	mi := &file_fsm_pb_board_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7015,7 +7125,7 @@ func (x *ForceRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceRelease.ProtoReflect.Descriptor instead.
 func (*ForceRelease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{50}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ForceRelease) GetKey() string {
@@ -7050,7 +7160,7 @@ type Unpark struct {
 
 func (x *Unpark) Reset() {
 	*x = Unpark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	mi := &file_fsm_pb_board_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7062,7 +7172,7 @@ func (x *Unpark) String() string {
 func (*Unpark) ProtoMessage() {}
 
 func (x *Unpark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	mi := &file_fsm_pb_board_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7075,7 +7185,7 @@ func (x *Unpark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpark.ProtoReflect.Descriptor instead.
 func (*Unpark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{51}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Unpark) GetKey() string {
@@ -7119,7 +7229,7 @@ type Enqueue struct {
 
 func (x *Enqueue) Reset() {
 	*x = Enqueue{}
-	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	mi := &file_fsm_pb_board_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7131,7 +7241,7 @@ func (x *Enqueue) String() string {
 func (*Enqueue) ProtoMessage() {}
 
 func (x *Enqueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	mi := &file_fsm_pb_board_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7144,7 +7254,7 @@ func (x *Enqueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enqueue.ProtoReflect.Descriptor instead.
 func (*Enqueue) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{52}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Enqueue) GetItems() []*Item {
@@ -7221,7 +7331,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_fsm_pb_board_proto_msgTypes[53]
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7233,7 +7343,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[53]
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7246,7 +7356,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{53}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Item) GetKey() string {
@@ -7372,7 +7482,7 @@ type Backlog struct {
 
 func (x *Backlog) Reset() {
 	*x = Backlog{}
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7384,7 +7494,7 @@ func (x *Backlog) String() string {
 func (*Backlog) ProtoMessage() {}
 
 func (x *Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7397,7 +7507,7 @@ func (x *Backlog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backlog.ProtoReflect.Descriptor instead.
 func (*Backlog) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Backlog) GetId() string {
@@ -7459,7 +7569,7 @@ type Purge struct {
 
 func (x *Purge) Reset() {
 	*x = Purge{}
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7471,7 +7581,7 @@ func (x *Purge) String() string {
 func (*Purge) ProtoMessage() {}
 
 func (x *Purge) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7484,7 +7594,7 @@ func (x *Purge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Purge.ProtoReflect.Descriptor instead.
 func (*Purge) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Purge) GetPattern() string {
@@ -7559,7 +7669,7 @@ type Selection struct {
 
 func (x *Selection) Reset() {
 	*x = Selection{}
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7571,7 +7681,7 @@ func (x *Selection) String() string {
 func (*Selection) ProtoMessage() {}
 
 func (x *Selection) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7584,7 +7694,7 @@ func (x *Selection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selection.ProtoReflect.Descriptor instead.
 func (*Selection) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Selection) GetPattern() string {
@@ -7662,7 +7772,7 @@ type ListedItem struct {
 
 func (x *ListedItem) Reset() {
 	*x = ListedItem{}
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7674,7 +7784,7 @@ func (x *ListedItem) String() string {
 func (*ListedItem) ProtoMessage() {}
 
 func (x *ListedItem) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7687,7 +7797,7 @@ func (x *ListedItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedItem.ProtoReflect.Descriptor instead.
 func (*ListedItem) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListedItem) GetKey() string {
@@ -7724,7 +7834,7 @@ type CancelItems struct {
 
 func (x *CancelItems) Reset() {
 	*x = CancelItems{}
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7736,7 +7846,7 @@ func (x *CancelItems) String() string {
 func (*CancelItems) ProtoMessage() {}
 
 func (x *CancelItems) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7749,7 +7859,7 @@ func (x *CancelItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelItems.ProtoReflect.Descriptor instead.
 func (*CancelItems) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CancelItems) GetItems() *Selection {
@@ -7797,7 +7907,7 @@ type RetryItems struct {
 
 func (x *RetryItems) Reset() {
 	*x = RetryItems{}
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7809,7 +7919,7 @@ func (x *RetryItems) String() string {
 func (*RetryItems) ProtoMessage() {}
 
 func (x *RetryItems) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7822,7 +7932,7 @@ func (x *RetryItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryItems.ProtoReflect.Descriptor instead.
 func (*RetryItems) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RetryItems) GetItems() *Selection {
@@ -7888,7 +7998,7 @@ type EditItems struct {
 
 func (x *EditItems) Reset() {
 	*x = EditItems{}
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7900,7 +8010,7 @@ func (x *EditItems) String() string {
 func (*EditItems) ProtoMessage() {}
 
 func (x *EditItems) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7913,7 +8023,7 @@ func (x *EditItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditItems.ProtoReflect.Descriptor instead.
 func (*EditItems) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *EditItems) GetItems() *Selection {
@@ -7995,7 +8105,7 @@ type KeyList struct {
 
 func (x *KeyList) Reset() {
 	*x = KeyList{}
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8007,7 +8117,7 @@ func (x *KeyList) String() string {
 func (*KeyList) ProtoMessage() {}
 
 func (x *KeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8020,7 +8130,7 @@ func (x *KeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyList.ProtoReflect.Descriptor instead.
 func (*KeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *KeyList) GetKeys() []string {
@@ -8041,7 +8151,7 @@ type GroupTurn struct {
 
 func (x *GroupTurn) Reset() {
 	*x = GroupTurn{}
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8053,7 +8163,7 @@ func (x *GroupTurn) String() string {
 func (*GroupTurn) ProtoMessage() {}
 
 func (x *GroupTurn) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8066,7 +8176,7 @@ func (x *GroupTurn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupTurn.ProtoReflect.Descriptor instead.
 func (*GroupTurn) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *GroupTurn) GetId() string {
@@ -8108,7 +8218,7 @@ type QueueSet struct {
 
 func (x *QueueSet) Reset() {
 	*x = QueueSet{}
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8120,7 +8230,7 @@ func (x *QueueSet) String() string {
 func (*QueueSet) ProtoMessage() {}
 
 func (x *QueueSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8133,7 +8243,7 @@ func (x *QueueSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSet.ProtoReflect.Descriptor instead.
 func (*QueueSet) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *QueueSet) GetPattern() string {
@@ -8224,7 +8334,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8236,7 +8346,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8249,7 +8359,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Rate) GetCount() uint32 {
@@ -8289,7 +8399,7 @@ type QueueRule struct {
 
 func (x *QueueRule) Reset() {
 	*x = QueueRule{}
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8301,7 +8411,7 @@ func (x *QueueRule) String() string {
 func (*QueueRule) ProtoMessage() {}
 
 func (x *QueueRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8314,7 +8424,7 @@ func (x *QueueRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRule.ProtoReflect.Descriptor instead.
 func (*QueueRule) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *QueueRule) GetPattern() string {
@@ -8432,7 +8542,7 @@ type QueueBudget struct {
 
 func (x *QueueBudget) Reset() {
 	*x = QueueBudget{}
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8444,7 +8554,7 @@ func (x *QueueBudget) String() string {
 func (*QueueBudget) ProtoMessage() {}
 
 func (x *QueueBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8457,7 +8567,7 @@ func (x *QueueBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueBudget.ProtoReflect.Descriptor instead.
 func (*QueueBudget) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *QueueBudget) GetName() string {
@@ -8508,7 +8618,7 @@ type Spending struct {
 
 func (x *Spending) Reset() {
 	*x = Spending{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8520,7 +8630,7 @@ func (x *Spending) String() string {
 func (*Spending) ProtoMessage() {}
 
 func (x *Spending) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8533,7 +8643,7 @@ func (x *Spending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spending.ProtoReflect.Descriptor instead.
 func (*Spending) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Spending) GetBudget() *QueueBudget {
@@ -8664,7 +8774,7 @@ type Spent struct {
 
 func (x *Spent) Reset() {
 	*x = Spent{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8676,7 +8786,7 @@ func (x *Spent) String() string {
 func (*Spent) ProtoMessage() {}
 
 func (x *Spent) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8689,7 +8799,7 @@ func (x *Spent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spent.ProtoReflect.Descriptor instead.
 func (*Spent) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Spent) GetTMs() int64 {
@@ -8745,7 +8855,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8757,7 +8867,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8770,7 +8880,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Grants) GetTMs() int64 {
@@ -8802,7 +8912,7 @@ type Retried struct {
 
 func (x *Retried) Reset() {
 	*x = Retried{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8814,7 +8924,7 @@ func (x *Retried) String() string {
 func (*Retried) ProtoMessage() {}
 
 func (x *Retried) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8827,7 +8937,7 @@ func (x *Retried) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retried.ProtoReflect.Descriptor instead.
 func (*Retried) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Retried) GetBy() string {
@@ -8892,7 +9002,7 @@ type TriggerAdd struct {
 
 func (x *TriggerAdd) Reset() {
 	*x = TriggerAdd{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8904,7 +9014,7 @@ func (x *TriggerAdd) String() string {
 func (*TriggerAdd) ProtoMessage() {}
 
 func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8917,7 +9027,7 @@ func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerAdd.ProtoReflect.Descriptor instead.
 func (*TriggerAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *TriggerAdd) GetName() string {
@@ -8993,7 +9103,7 @@ type TriggerRemove struct {
 
 func (x *TriggerRemove) Reset() {
 	*x = TriggerRemove{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9005,7 +9115,7 @@ func (x *TriggerRemove) String() string {
 func (*TriggerRemove) ProtoMessage() {}
 
 func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9018,7 +9128,7 @@ func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerRemove.ProtoReflect.Descriptor instead.
 func (*TriggerRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *TriggerRemove) GetName() string {
@@ -9057,7 +9167,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9069,7 +9179,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9082,7 +9192,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Trigger) GetName() string {
@@ -9230,7 +9340,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9242,7 +9352,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9255,7 +9365,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Stall) GetSinceWallMs() int64 {
@@ -9335,7 +9445,7 @@ type StallNotices struct {
 
 func (x *StallNotices) Reset() {
 	*x = StallNotices{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9347,7 +9457,7 @@ func (x *StallNotices) String() string {
 func (*StallNotices) ProtoMessage() {}
 
 func (x *StallNotices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9360,7 +9470,7 @@ func (x *StallNotices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StallNotices.ProtoReflect.Descriptor instead.
 func (*StallNotices) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *StallNotices) GetCauses() []string {
@@ -9420,7 +9530,7 @@ type Firing struct {
 
 func (x *Firing) Reset() {
 	*x = Firing{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9432,7 +9542,7 @@ func (x *Firing) String() string {
 func (*Firing) ProtoMessage() {}
 
 func (x *Firing) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9445,7 +9555,7 @@ func (x *Firing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Firing.ProtoReflect.Descriptor instead.
 func (*Firing) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Firing) GetRev() uint64 {
@@ -9556,7 +9666,7 @@ type LockPaths struct {
 
 func (x *LockPaths) Reset() {
 	*x = LockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9568,7 +9678,7 @@ func (x *LockPaths) String() string {
 func (*LockPaths) ProtoMessage() {}
 
 func (x *LockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9581,7 +9691,7 @@ func (x *LockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
 func (*LockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *LockPaths) GetPaths() []string {
@@ -9626,7 +9736,7 @@ type UnlockPaths struct {
 
 func (x *UnlockPaths) Reset() {
 	*x = UnlockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9638,7 +9748,7 @@ func (x *UnlockPaths) String() string {
 func (*UnlockPaths) ProtoMessage() {}
 
 func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9651,7 +9761,7 @@ func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
 func (*UnlockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *UnlockPaths) GetPaths() []string {
@@ -9695,7 +9805,7 @@ type PathLock struct {
 
 func (x *PathLock) Reset() {
 	*x = PathLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9707,7 +9817,7 @@ func (x *PathLock) String() string {
 func (*PathLock) ProtoMessage() {}
 
 func (x *PathLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9720,7 +9830,7 @@ func (x *PathLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
 func (*PathLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PathLock) GetPath() string {
@@ -9810,7 +9920,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9822,7 +9932,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9835,7 +9945,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -9858,7 +9968,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9870,7 +9980,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9883,7 +9993,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -9931,7 +10041,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9943,7 +10053,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9956,7 +10066,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -9983,7 +10093,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9995,7 +10105,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10008,7 +10118,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -10035,7 +10145,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10047,7 +10157,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10060,7 +10170,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -10088,7 +10198,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10100,7 +10210,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10113,7 +10223,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -10147,7 +10257,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10159,7 +10269,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10172,7 +10282,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -10208,7 +10318,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10220,7 +10330,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10233,7 +10343,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -10311,7 +10421,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10323,7 +10433,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10336,7 +10446,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -10376,7 +10486,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10388,7 +10498,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10401,7 +10511,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -10425,7 +10535,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10437,7 +10547,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10450,7 +10560,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -10508,7 +10618,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10520,7 +10630,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10533,7 +10643,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -10594,7 +10704,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10606,7 +10716,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10619,7 +10729,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Phase) GetId() string {
@@ -10782,7 +10892,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10794,7 +10904,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10807,7 +10917,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -10916,7 +11026,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10928,7 +11038,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10941,7 +11051,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -11107,7 +11217,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11119,7 +11229,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11132,7 +11242,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -11242,7 +11352,7 @@ type ExpirySweep struct {
 
 func (x *ExpirySweep) Reset() {
 	*x = ExpirySweep{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11254,7 +11364,7 @@ func (x *ExpirySweep) String() string {
 func (*ExpirySweep) ProtoMessage() {}
 
 func (x *ExpirySweep) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11267,7 +11377,7 @@ func (x *ExpirySweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpirySweep.ProtoReflect.Descriptor instead.
 func (*ExpirySweep) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ExpirySweep) GetBeganWallMs() int64 {
@@ -11341,7 +11451,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11353,7 +11463,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11366,7 +11476,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -11533,7 +11643,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11545,7 +11655,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11558,7 +11668,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Entry) GetKey() string {
@@ -11755,7 +11865,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11767,7 +11877,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11780,7 +11890,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -11865,7 +11975,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11877,7 +11987,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11890,7 +12000,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Readers) GetRef() string {
@@ -11930,7 +12040,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11942,7 +12052,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11955,7 +12065,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -12026,7 +12136,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12038,7 +12148,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12051,7 +12161,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -12091,7 +12201,7 @@ type InputNotes struct {
 
 func (x *InputNotes) Reset() {
 	*x = InputNotes{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12103,7 +12213,7 @@ func (x *InputNotes) String() string {
 func (*InputNotes) ProtoMessage() {}
 
 func (x *InputNotes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12116,7 +12226,7 @@ func (x *InputNotes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputNotes.ProtoReflect.Descriptor instead.
 func (*InputNotes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *InputNotes) GetMarks() []*Mark {
@@ -12182,7 +12292,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12194,7 +12304,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12207,7 +12317,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Mark) GetRef() string {
@@ -12272,7 +12382,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12284,7 +12394,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12297,7 +12407,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Previous) GetOwner() string {
@@ -12492,7 +12602,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12504,7 +12614,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12517,7 +12627,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Lease) GetKey() string {
@@ -12994,7 +13104,7 @@ type Rounds struct {
 
 func (x *Rounds) Reset() {
 	*x = Rounds{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13006,7 +13116,7 @@ func (x *Rounds) String() string {
 func (*Rounds) ProtoMessage() {}
 
 func (x *Rounds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13019,7 +13129,7 @@ func (x *Rounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rounds.ProtoReflect.Descriptor instead.
 func (*Rounds) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Rounds) GetCount() uint32 {
@@ -13078,13 +13188,15 @@ type Lineage struct {
 	FeedsDepth    uint32   `protobuf:"varint,26,opt,name=feeds_depth,json=feedsDepth,proto3" json:"feeds_depth,omitempty"`            // and for so many generations of its children and triggered items
 	BeganEarly    bool     `protobuf:"varint,27,opt,name=began_early,json=beganEarly,proto3" json:"began_early,omitempty"`            // it is outdated, because a job has added children to a pattern of its after since it began
 	ResultErased  bool     `protobuf:"varint,28,opt,name=result_erased,json=resultErased,proto3" json:"result_erased,omitempty"`      // it is done, and its result was erased
+	TraceParent   string   `protobuf:"bytes,29,opt,name=trace_parent,json=traceParent,proto3" json:"trace_parent,omitempty"`          // the TraceContext of whoever posted it
+	TraceState    string   `protobuf:"bytes,30,opt,name=trace_state,json=traceState,proto3" json:"trace_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13096,7 +13208,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13109,7 +13221,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Lineage) GetEvent() TriggerEvent {
@@ -13308,6 +13420,20 @@ func (x *Lineage) GetResultErased() bool {
 	return false
 }
 
+func (x *Lineage) GetTraceParent() string {
+	if x != nil {
+		return x.TraceParent
+	}
+	return ""
+}
+
+func (x *Lineage) GetTraceState() string {
+	if x != nil {
+		return x.TraceState
+	}
+	return ""
+}
+
 // InputGaps says what is missing from the input of an attempt, or no longer stands (feature level 5).
 type InputGaps struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -13327,7 +13453,7 @@ type InputGaps struct {
 
 func (x *InputGaps) Reset() {
 	*x = InputGaps{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13339,7 +13465,7 @@ func (x *InputGaps) String() string {
 func (*InputGaps) ProtoMessage() {}
 
 func (x *InputGaps) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13352,7 +13478,7 @@ func (x *InputGaps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputGaps.ProtoReflect.Descriptor instead.
 func (*InputGaps) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *InputGaps) GetGone() uint64 {
@@ -13418,7 +13544,7 @@ type PatternRuns struct {
 
 func (x *PatternRuns) Reset() {
 	*x = PatternRuns{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13430,7 +13556,7 @@ func (x *PatternRuns) String() string {
 func (*PatternRuns) ProtoMessage() {}
 
 func (x *PatternRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13443,7 +13569,7 @@ func (x *PatternRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRuns.ProtoReflect.Descriptor instead.
 func (*PatternRuns) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *PatternRuns) GetPattern() string {
@@ -13490,7 +13616,7 @@ type PatternRun struct {
 
 func (x *PatternRun) Reset() {
 	*x = PatternRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13502,7 +13628,7 @@ func (x *PatternRun) String() string {
 func (*PatternRun) ProtoMessage() {}
 
 func (x *PatternRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13515,7 +13641,7 @@ func (x *PatternRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRun.ProtoReflect.Descriptor instead.
 func (*PatternRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *PatternRun) GetFromPos() uint64 {
@@ -13589,7 +13715,7 @@ type Ancestry struct {
 
 func (x *Ancestry) Reset() {
 	*x = Ancestry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13601,7 +13727,7 @@ func (x *Ancestry) String() string {
 func (*Ancestry) ProtoMessage() {}
 
 func (x *Ancestry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13614,7 +13740,7 @@ func (x *Ancestry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestry.ProtoReflect.Descriptor instead.
 func (*Ancestry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Ancestry) GetRef() string {
@@ -13669,7 +13795,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13681,7 +13807,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13694,7 +13820,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Ended) GetKey() string {
@@ -13783,7 +13909,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13795,7 +13921,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13808,7 +13934,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Loop) GetId() string {
@@ -13990,7 +14116,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14002,7 +14128,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14015,7 +14141,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -14157,7 +14283,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14169,7 +14295,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14182,7 +14308,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Kept) GetId() string {
@@ -14347,7 +14473,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14359,7 +14485,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14372,7 +14498,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -14584,7 +14710,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14596,7 +14722,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14609,7 +14735,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Node) GetId() string {
@@ -14709,7 +14835,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14721,7 +14847,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14734,7 +14860,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -14800,7 +14926,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14812,7 +14938,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14825,7 +14951,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -14980,7 +15106,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14992,7 +15118,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15005,7 +15131,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -15146,7 +15272,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15158,7 +15284,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15171,7 +15297,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Usage) GetPattern() string {
@@ -15252,7 +15378,7 @@ type DaySeries struct {
 
 func (x *DaySeries) Reset() {
 	*x = DaySeries{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15264,7 +15390,7 @@ func (x *DaySeries) String() string {
 func (*DaySeries) ProtoMessage() {}
 
 func (x *DaySeries) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15277,7 +15403,7 @@ func (x *DaySeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaySeries.ProtoReflect.Descriptor instead.
 func (*DaySeries) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *DaySeries) GetPattern() string {
@@ -15334,7 +15460,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15346,7 +15472,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15359,7 +15485,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -15394,7 +15520,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15406,7 +15532,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15419,7 +15545,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -15454,7 +15580,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15466,7 +15592,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15479,7 +15605,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -15569,7 +15695,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15581,7 +15707,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15594,7 +15720,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -15759,7 +15885,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15771,7 +15897,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15784,7 +15910,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Steered) GetId() string {
@@ -15848,7 +15974,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15860,7 +15986,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15873,7 +15999,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -16034,13 +16160,14 @@ type Result struct {
 	// The append asked to be unique, but its namespace does not compare values. The node that answers sets this.
 	NotUnique     bool          `protobuf:"varint,164,opt,name=not_unique,json=notUnique,proto3" json:"not_unique,omitempty"`
 	Listed        []*ListedItem `protobuf:"bytes,170,rep,name=listed,proto3" json:"listed,omitempty"` // a dry run with Selection.list; a replayed answer lacks it (feature level 7)
+	Trace         *TraceContext `protobuf:"bytes,171,opt,name=trace,proto3" json:"trace,omitempty"`   // claim: of whoever posted the item (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16052,7 +16179,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16065,7 +16192,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -16628,6 +16755,13 @@ func (x *Result) GetListed() []*ListedItem {
 	return nil
 }
 
+func (x *Result) GetTrace() *TraceContext {
+	if x != nil {
+		return x.Trace
+	}
+	return nil
+}
+
 // Tally counts what an Enqueue, a Purge or a steering command did.
 type Tally struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -16656,7 +16790,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16668,7 +16802,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16681,7 +16815,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -16829,7 +16963,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16841,7 +16975,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16854,7 +16988,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Need) GetKey() string {
@@ -16889,7 +17023,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16901,7 +17035,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16914,7 +17048,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -16952,7 +17086,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16964,7 +17098,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16977,7 +17111,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -17054,7 +17188,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17066,7 +17200,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17079,7 +17213,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *BoardHead) GetName() string {
@@ -17308,7 +17442,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17320,7 +17454,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17333,7 +17467,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Execution) GetId() string {
@@ -17398,7 +17532,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17410,7 +17544,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17423,7 +17557,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -17482,7 +17616,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17494,7 +17628,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17507,7 +17641,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -17656,7 +17790,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17668,7 +17802,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17681,7 +17815,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -17723,7 +17857,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17735,7 +17869,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17748,7 +17882,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -17776,7 +17910,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17788,7 +17922,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17801,7 +17935,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -17883,6 +18017,9 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Awaited
 	//	*SnapshotRecord_AskedKeys
 	//	*SnapshotRecord_ExpirySweep
+	//	*SnapshotRecord_GroupRule
+	//	*SnapshotRecord_LeaseScope
+	//	*SnapshotRecord_Piece
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -17891,7 +18028,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17903,7 +18040,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17916,7 +18053,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -18410,6 +18547,33 @@ func (x *SnapshotRecord) GetExpirySweep() *ExpirySweep {
 	return nil
 }
 
+func (x *SnapshotRecord) GetGroupRule() *GroupRule {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_GroupRule); ok {
+			return x.GroupRule
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetLeaseScope() *LeaseScope {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_LeaseScope); ok {
+			return x.LeaseScope
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetPiece() *StoredPiece {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Piece); ok {
+			return x.Piece
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -18633,6 +18797,18 @@ type SnapshotRecord_ExpirySweep struct {
 	ExpirySweep *ExpirySweep `protobuf:"bytes,97,opt,name=expiry_sweep,json=expirySweep,proto3,oneof"`
 }
 
+type SnapshotRecord_GroupRule struct {
+	GroupRule *GroupRule `protobuf:"bytes,98,opt,name=group_rule,json=groupRule,proto3,oneof"`
+}
+
+type SnapshotRecord_LeaseScope struct {
+	LeaseScope *LeaseScope `protobuf:"bytes,99,opt,name=lease_scope,json=leaseScope,proto3,oneof"`
+}
+
+type SnapshotRecord_Piece struct {
+	Piece *StoredPiece `protobuf:"bytes,101,opt,name=piece,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -18739,6 +18915,12 @@ func (*SnapshotRecord_AskedKeys) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_ExpirySweep) isSnapshotRecord_Record() {}
 
+func (*SnapshotRecord_GroupRule) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_LeaseScope) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Piece) isSnapshotRecord_Record() {}
+
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
 type Job struct {
@@ -18753,7 +18935,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18765,7 +18947,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18778,7 +18960,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Job) GetId() uint64 {
@@ -18822,7 +19004,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18834,7 +19016,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18847,7 +19029,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Floor) GetKey() string {
@@ -18882,7 +19064,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[145]
+	mi := &file_fsm_pb_board_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18894,7 +19076,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[145]
+	mi := &file_fsm_pb_board_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18907,7 +19089,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{145}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -18936,7 +19118,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[146]
+	mi := &file_fsm_pb_board_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18948,7 +19130,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[146]
+	mi := &file_fsm_pb_board_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18961,7 +19143,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{146}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -18982,7 +19164,7 @@ var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\x1a\x16fsm/pb/schedules.proto\x1a\x12fsm/pb/waits.proto\x1a\x12fsm/pb/erase.proto\"\x94\x01\n" +
+	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\x1a\x16fsm/pb/schedules.proto\x1a\x12fsm/pb/waits.proto\x1a\x12fsm/pb/erase.proto\x1a\x13fsm/pb/groups.proto\x1a\x12fsm/pb/scope.proto\x1a\x13fsm/pb/pieces.proto\"\x94\x01\n" +
 	"\x05Actor\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12.\n" +
 	"\x05roles\x18\x02 \x03(\x0e2\x18.raftboard.board.v1.RoleR\x05roles\x12\x1d\n" +
@@ -19020,7 +19202,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xb23\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xdf4\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -19038,7 +19220,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vwith_report\x18\f \x01(\v2\x1a.raftboard.board.v1.ReportR\n" +
 	"withReport\x12+\n" +
 	"\x11takes_attachments\x18\r \x01(\bR\x10takesAttachments\x128\n" +
-	"\bstripped\x18\x0e \x01(\v2\x1c.raftboard.board.v1.StrippedR\bstripped\x12.\n" +
+	"\bstripped\x18\x0e \x01(\v2\x1c.raftboard.board.v1.StrippedR\bstripped\x126\n" +
+	"\x05trace\x18\x0f \x01(\v2 .raftboard.board.v1.TraceContextR\x05trace\x12.\n" +
 	"\x04lead\x18\x14 \x01(\v2\x18.raftboard.board.v1.LeadH\x00R\x04lead\x12.\n" +
 	"\x04tick\x18\x15 \x01(\v2\x18.raftboard.board.v1.TickH\x00R\x04tick\x121\n" +
 	"\x05level\x18\x16 \x01(\v2\x19.raftboard.board.v1.LevelH\x00R\x05level\x128\n" +
@@ -19158,8 +19341,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vlend_budget\x18\xdc\x01 \x01(\v2\x1e.raftboard.board.v1.LendBudgetH\x00R\n" +
 	"lendBudget\x122\n" +
 	"\x05erase\x18\xe6\x01 \x01(\v2\x19.raftboard.board.v1.EraseH\x00R\x05erase\x122\n" +
-	"\x05scrub\x18\xe7\x01 \x01(\v2\x19.raftboard.board.v1.ScrubH\x00R\x05scrubB\x04\n" +
-	"\x02op\"\x8b\x01\n" +
+	"\x05scrub\x18\xe7\x01 \x01(\v2\x19.raftboard.board.v1.ScrubH\x00R\x05scrub\x12B\n" +
+	"\vscope_lease\x18\xf0\x01 \x01(\v2\x1e.raftboard.board.v1.ScopeLeaseH\x00R\n" +
+	"scopeLease\x12/\n" +
+	"\x04emit\x18\xf1\x01 \x01(\v2\x18.raftboard.board.v1.EmitH\x00R\x04emitB\x04\n" +
+	"\x02op\"<\n" +
+	"\fTraceContext\x12\x16\n" +
+	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
 	"\x05edits\x18\x02 \x01(\bR\x05edits\x12\x19\n" +
@@ -19436,7 +19625,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vfailed_wait\x18\b \x01(\tR\n" +
 	"failedWait\"?\n" +
 	"\tWorkBatch\x122\n" +
-	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\xe2\x02\n" +
+	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\x92\x03\n" +
 	"\bWorkStep\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12:\n" +
 	"\bcomplete\x18\x02 \x01(\v2\x1c.raftboard.board.v1.CompleteH\x00R\bcomplete\x12.\n" +
@@ -19445,7 +19634,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"claim_next\x18\x05 \x01(\v2\x1d.raftboard.board.v1.ClaimNextH\x00R\tclaimNext\x12A\n" +
 	"\vstore_steps\x18\a \x01(\v2\x1e.raftboard.board.v1.StoreStepsH\x00R\n" +
-	"storeSteps\x12\x14\n" +
+	"storeSteps\x12.\n" +
+	"\x04emit\x18\b \x01(\v2\x18.raftboard.board.v1.EmitH\x00R\x04emit\x12\x14\n" +
 	"\x05joins\x18\x06 \x01(\bR\x05joinsB\x04\n" +
 	"\x02op\"V\n" +
 	"\x06Reopen\x12\x10\n" +
@@ -20129,7 +20319,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
 	"\rsince_wall_ms\x18\x02 \x01(\x03R\vsinceWallMs\x12\x1a\n" +
-	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xb8\b\n" +
+	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xfc\b\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -20168,7 +20358,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"feedsDepth\x12\x1f\n" +
 	"\vbegan_early\x18\x1b \x01(\bR\n" +
 	"beganEarly\x12#\n" +
-	"\rresult_erased\x18\x1c \x01(\bR\fresultErased\"f\n" +
+	"\rresult_erased\x18\x1c \x01(\bR\fresultErased\x12!\n" +
+	"\ftrace_parent\x18\x1d \x01(\tR\vtraceParent\x12\x1f\n" +
+	"\vtrace_state\x18\x1e \x01(\tR\n" +
+	"traceState\"f\n" +
 	"\tWithdrawn\x12\x19\n" +
 	"\x15WITHDRAWN_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fWITHDRAWN_CAUSE\x10\x01\x12\x13\n" +
@@ -20509,7 +20702,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\xc7\x16\n" +
+	" \x01(\x04R\bassigned\"\x80\x17\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -20606,7 +20799,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x13largest_board_bytes\x18\xa3\x01 \x01(\x04R\x11largestBoardBytes\x12\x1e\n" +
 	"\n" +
 	"not_unique\x18\xa4\x01 \x01(\bR\tnotUnique\x127\n" +
-	"\x06listed\x18\xaa\x01 \x03(\v2\x1e.raftboard.board.v1.ListedItemR\x06listedB\x0f\n" +
+	"\x06listed\x18\xaa\x01 \x03(\v2\x1e.raftboard.board.v1.ListedItemR\x06listed\x127\n" +
+	"\x05trace\x18\xab\x01 \x01(\v2 .raftboard.board.v1.TraceContextR\x05traceB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
 	"_failed_op\"\xad\x04\n" +
@@ -20735,7 +20929,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xf7\x18\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xb3\x1a\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -20803,7 +20997,12 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\aawaited\x18[ \x01(\v2\x1b.raftboard.board.v1.AwaitedH\x00R\aawaited\x12>\n" +
 	"\n" +
 	"asked_keys\x18_ \x01(\v2\x1d.raftboard.board.v1.AskedKeysH\x00R\taskedKeys\x12D\n" +
-	"\fexpiry_sweep\x18a \x01(\v2\x1f.raftboard.board.v1.ExpirySweepH\x00R\vexpirySweep\x12\x12\n" +
+	"\fexpiry_sweep\x18a \x01(\v2\x1f.raftboard.board.v1.ExpirySweepH\x00R\vexpirySweep\x12>\n" +
+	"\n" +
+	"group_rule\x18b \x01(\v2\x1d.raftboard.board.v1.GroupRuleH\x00R\tgroupRule\x12A\n" +
+	"\vlease_scope\x18c \x01(\v2\x1e.raftboard.board.v1.LeaseScopeH\x00R\n" +
+	"leaseScope\x127\n" +
+	"\x05piece\x18e \x01(\v2\x1f.raftboard.board.v1.StoredPieceH\x00R\x05piece\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -21087,7 +21286,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 19)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 147)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 148)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -21113,212 +21312,218 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Stamp)(nil),            // 21: raftboard.board.v1.Stamp
 	(*Batch)(nil),            // 22: raftboard.board.v1.Batch
 	(*Command)(nil),          // 23: raftboard.board.v1.Command
-	(*Hooked)(nil),           // 24: raftboard.board.v1.Hooked
-	(*Lead)(nil),             // 25: raftboard.board.v1.Lead
-	(*Tick)(nil),             // 26: raftboard.board.v1.Tick
-	(*Level)(nil),            // 27: raftboard.board.v1.Level
-	(*NodePut)(nil),          // 28: raftboard.board.v1.NodePut
-	(*NodeDrop)(nil),         // 29: raftboard.board.v1.NodeDrop
-	(*ClusterSet)(nil),       // 30: raftboard.board.v1.ClusterSet
-	(*CredentialPut)(nil),    // 31: raftboard.board.v1.CredentialPut
-	(*CredentialRevoke)(nil), // 32: raftboard.board.v1.CredentialRevoke
-	(*ForgetLanes)(nil),      // 33: raftboard.board.v1.ForgetLanes
-	(*BoardCreate)(nil),      // 34: raftboard.board.v1.BoardCreate
-	(*BoardSet)(nil),         // 35: raftboard.board.v1.BoardSet
-	(*BoardCompact)(nil),     // 36: raftboard.board.v1.BoardCompact
-	(*BoardDelete)(nil),      // 37: raftboard.board.v1.BoardDelete
-	(*BoardFork)(nil),        // 38: raftboard.board.v1.BoardFork
-	(*BoardClose)(nil),       // 39: raftboard.board.v1.BoardClose
-	(*RestorePart)(nil),      // 40: raftboard.board.v1.RestorePart
-	(*BoardRestore)(nil),     // 41: raftboard.board.v1.BoardRestore
-	(*ExecutionBegin)(nil),   // 42: raftboard.board.v1.ExecutionBegin
-	(*LoopOpen)(nil),         // 43: raftboard.board.v1.LoopOpen
-	(*LoopRenewal)(nil),      // 44: raftboard.board.v1.LoopRenewal
-	(*LeaseRef)(nil),         // 45: raftboard.board.v1.LeaseRef
-	(*LoopKeepalive)(nil),    // 46: raftboard.board.v1.LoopKeepalive
-	(*LoopClose)(nil),        // 47: raftboard.board.v1.LoopClose
-	(*Set)(nil),              // 48: raftboard.board.v1.Set
-	(*Append)(nil),           // 49: raftboard.board.v1.Append
-	(*Delete)(nil),           // 50: raftboard.board.v1.Delete
-	(*Guard)(nil),            // 51: raftboard.board.v1.Guard
-	(*VersionIs)(nil),        // 52: raftboard.board.v1.VersionIs
-	(*TxnOp)(nil),            // 53: raftboard.board.v1.TxnOp
-	(*Txn)(nil),              // 54: raftboard.board.v1.Txn
-	(*Invalidate)(nil),       // 55: raftboard.board.v1.Invalidate
-	(*Receipts)(nil),         // 56: raftboard.board.v1.Receipts
-	(*Receipt)(nil),          // 57: raftboard.board.v1.Receipt
-	(*ReportConflict)(nil),   // 58: raftboard.board.v1.ReportConflict
-	(*Claim)(nil),            // 59: raftboard.board.v1.Claim
-	(*ClaimNext)(nil),        // 60: raftboard.board.v1.ClaimNext
-	(*WaitCancel)(nil),       // 61: raftboard.board.v1.WaitCancel
-	(*Heartbeat)(nil),        // 62: raftboard.board.v1.Heartbeat
-	(*Release)(nil),          // 63: raftboard.board.v1.Release
-	(*Complete)(nil),         // 64: raftboard.board.v1.Complete
-	(*Fail)(nil),             // 65: raftboard.board.v1.Fail
-	(*WorkBatch)(nil),        // 66: raftboard.board.v1.WorkBatch
-	(*WorkStep)(nil),         // 67: raftboard.board.v1.WorkStep
-	(*Reopen)(nil),           // 68: raftboard.board.v1.Reopen
-	(*ForceRelease)(nil),     // 69: raftboard.board.v1.ForceRelease
-	(*Unpark)(nil),           // 70: raftboard.board.v1.Unpark
-	(*Enqueue)(nil),          // 71: raftboard.board.v1.Enqueue
-	(*Item)(nil),             // 72: raftboard.board.v1.Item
-	(*Backlog)(nil),          // 73: raftboard.board.v1.Backlog
-	(*Purge)(nil),            // 74: raftboard.board.v1.Purge
-	(*Selection)(nil),        // 75: raftboard.board.v1.Selection
-	(*ListedItem)(nil),       // 76: raftboard.board.v1.ListedItem
-	(*CancelItems)(nil),      // 77: raftboard.board.v1.CancelItems
-	(*RetryItems)(nil),       // 78: raftboard.board.v1.RetryItems
-	(*EditItems)(nil),        // 79: raftboard.board.v1.EditItems
-	(*KeyList)(nil),          // 80: raftboard.board.v1.KeyList
-	(*GroupTurn)(nil),        // 81: raftboard.board.v1.GroupTurn
-	(*QueueSet)(nil),         // 82: raftboard.board.v1.QueueSet
-	(*Rate)(nil),             // 83: raftboard.board.v1.Rate
-	(*QueueRule)(nil),        // 84: raftboard.board.v1.QueueRule
-	(*QueueBudget)(nil),      // 85: raftboard.board.v1.QueueBudget
-	(*Spending)(nil),         // 86: raftboard.board.v1.Spending
-	(*Spent)(nil),            // 87: raftboard.board.v1.Spent
-	(*Grants)(nil),           // 88: raftboard.board.v1.Grants
-	(*Retried)(nil),          // 89: raftboard.board.v1.Retried
-	(*TriggerAdd)(nil),       // 90: raftboard.board.v1.TriggerAdd
-	(*TriggerRemove)(nil),    // 91: raftboard.board.v1.TriggerRemove
-	(*Trigger)(nil),          // 92: raftboard.board.v1.Trigger
-	(*Stall)(nil),            // 93: raftboard.board.v1.Stall
-	(*StallNotices)(nil),     // 94: raftboard.board.v1.StallNotices
-	(*Firing)(nil),           // 95: raftboard.board.v1.Firing
-	(*LockPaths)(nil),        // 96: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 97: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 98: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 99: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 100: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 101: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 102: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 103: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 104: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 105: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 106: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 107: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 108: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 109: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 110: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 111: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 112: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 113: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 114: raftboard.board.v1.Namespace
-	(*ExpirySweep)(nil),      // 115: raftboard.board.v1.ExpirySweep
-	(*BoardSettings)(nil),    // 116: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 117: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 118: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 119: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 120: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 121: raftboard.board.v1.ReadPair
-	(*InputNotes)(nil),       // 122: raftboard.board.v1.InputNotes
-	(*Mark)(nil),             // 123: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 124: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 125: raftboard.board.v1.Lease
-	(*Rounds)(nil),           // 126: raftboard.board.v1.Rounds
-	(*Lineage)(nil),          // 127: raftboard.board.v1.Lineage
-	(*InputGaps)(nil),        // 128: raftboard.board.v1.InputGaps
-	(*PatternRuns)(nil),      // 129: raftboard.board.v1.PatternRuns
-	(*PatternRun)(nil),       // 130: raftboard.board.v1.PatternRun
-	(*Ancestry)(nil),         // 131: raftboard.board.v1.Ancestry
-	(*Ended)(nil),            // 132: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 133: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 134: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 135: raftboard.board.v1.Kept
-	(*Event)(nil),            // 136: raftboard.board.v1.Event
-	(*Node)(nil),             // 137: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 138: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 139: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 140: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 141: raftboard.board.v1.Usage
-	(*DaySeries)(nil),        // 142: raftboard.board.v1.DaySeries
-	(*Removed)(nil),          // 143: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 144: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 145: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 146: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 147: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 148: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 149: raftboard.board.v1.Result
-	(*Tally)(nil),            // 150: raftboard.board.v1.Tally
-	(*Need)(nil),             // 151: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 152: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 153: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 154: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 155: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 156: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 157: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 158: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 159: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 160: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 161: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 162: raftboard.board.v1.Job
-	(*Floor)(nil),            // 163: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 164: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 165: raftboard.board.v1.Wording
-	(*Report)(nil),           // 166: raftboard.board.v1.Report
-	(*Stripped)(nil),         // 167: raftboard.board.v1.Stripped
-	(*Post)(nil),             // 168: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 169: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 170: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 171: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 172: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 173: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 174: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 175: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 176: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 177: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 178: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 179: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 180: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 181: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 182: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 183: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 184: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 185: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 186: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 187: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 188: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 189: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 190: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 191: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 192: raftboard.board.v1.AttachmentSweep
-	(*StoreSteps)(nil),       // 193: raftboard.board.v1.StoreSteps
-	(*AddCounts)(nil),        // 194: raftboard.board.v1.AddCounts
-	(*ScheduleDue)(nil),      // 195: raftboard.board.v1.ScheduleDue
-	(*WaitFor)(nil),          // 196: raftboard.board.v1.WaitFor
-	(*RepeatChildren)(nil),   // 197: raftboard.board.v1.RepeatChildren
-	(*LendBudget)(nil),       // 198: raftboard.board.v1.LendBudget
-	(*Erase)(nil),            // 199: raftboard.board.v1.Erase
-	(*Scrub)(nil),            // 200: raftboard.board.v1.Scrub
-	(*Process)(nil),          // 201: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 202: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 203: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 204: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 205: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 206: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 207: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 208: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 209: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 210: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 211: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 212: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 213: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 214: raftboard.board.v1.Watermark
-	(*File)(nil),             // 215: raftboard.board.v1.File
-	(*FileChange)(nil),       // 216: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 217: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 218: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 219: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 220: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 221: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 222: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 223: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 224: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 225: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 226: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 227: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 228: raftboard.board.v1.Awaited
-	(*AskedKeys)(nil),        // 229: raftboard.board.v1.AskedKeys
+	(*TraceContext)(nil),     // 24: raftboard.board.v1.TraceContext
+	(*Hooked)(nil),           // 25: raftboard.board.v1.Hooked
+	(*Lead)(nil),             // 26: raftboard.board.v1.Lead
+	(*Tick)(nil),             // 27: raftboard.board.v1.Tick
+	(*Level)(nil),            // 28: raftboard.board.v1.Level
+	(*NodePut)(nil),          // 29: raftboard.board.v1.NodePut
+	(*NodeDrop)(nil),         // 30: raftboard.board.v1.NodeDrop
+	(*ClusterSet)(nil),       // 31: raftboard.board.v1.ClusterSet
+	(*CredentialPut)(nil),    // 32: raftboard.board.v1.CredentialPut
+	(*CredentialRevoke)(nil), // 33: raftboard.board.v1.CredentialRevoke
+	(*ForgetLanes)(nil),      // 34: raftboard.board.v1.ForgetLanes
+	(*BoardCreate)(nil),      // 35: raftboard.board.v1.BoardCreate
+	(*BoardSet)(nil),         // 36: raftboard.board.v1.BoardSet
+	(*BoardCompact)(nil),     // 37: raftboard.board.v1.BoardCompact
+	(*BoardDelete)(nil),      // 38: raftboard.board.v1.BoardDelete
+	(*BoardFork)(nil),        // 39: raftboard.board.v1.BoardFork
+	(*BoardClose)(nil),       // 40: raftboard.board.v1.BoardClose
+	(*RestorePart)(nil),      // 41: raftboard.board.v1.RestorePart
+	(*BoardRestore)(nil),     // 42: raftboard.board.v1.BoardRestore
+	(*ExecutionBegin)(nil),   // 43: raftboard.board.v1.ExecutionBegin
+	(*LoopOpen)(nil),         // 44: raftboard.board.v1.LoopOpen
+	(*LoopRenewal)(nil),      // 45: raftboard.board.v1.LoopRenewal
+	(*LeaseRef)(nil),         // 46: raftboard.board.v1.LeaseRef
+	(*LoopKeepalive)(nil),    // 47: raftboard.board.v1.LoopKeepalive
+	(*LoopClose)(nil),        // 48: raftboard.board.v1.LoopClose
+	(*Set)(nil),              // 49: raftboard.board.v1.Set
+	(*Append)(nil),           // 50: raftboard.board.v1.Append
+	(*Delete)(nil),           // 51: raftboard.board.v1.Delete
+	(*Guard)(nil),            // 52: raftboard.board.v1.Guard
+	(*VersionIs)(nil),        // 53: raftboard.board.v1.VersionIs
+	(*TxnOp)(nil),            // 54: raftboard.board.v1.TxnOp
+	(*Txn)(nil),              // 55: raftboard.board.v1.Txn
+	(*Invalidate)(nil),       // 56: raftboard.board.v1.Invalidate
+	(*Receipts)(nil),         // 57: raftboard.board.v1.Receipts
+	(*Receipt)(nil),          // 58: raftboard.board.v1.Receipt
+	(*ReportConflict)(nil),   // 59: raftboard.board.v1.ReportConflict
+	(*Claim)(nil),            // 60: raftboard.board.v1.Claim
+	(*ClaimNext)(nil),        // 61: raftboard.board.v1.ClaimNext
+	(*WaitCancel)(nil),       // 62: raftboard.board.v1.WaitCancel
+	(*Heartbeat)(nil),        // 63: raftboard.board.v1.Heartbeat
+	(*Release)(nil),          // 64: raftboard.board.v1.Release
+	(*Complete)(nil),         // 65: raftboard.board.v1.Complete
+	(*Fail)(nil),             // 66: raftboard.board.v1.Fail
+	(*WorkBatch)(nil),        // 67: raftboard.board.v1.WorkBatch
+	(*WorkStep)(nil),         // 68: raftboard.board.v1.WorkStep
+	(*Reopen)(nil),           // 69: raftboard.board.v1.Reopen
+	(*ForceRelease)(nil),     // 70: raftboard.board.v1.ForceRelease
+	(*Unpark)(nil),           // 71: raftboard.board.v1.Unpark
+	(*Enqueue)(nil),          // 72: raftboard.board.v1.Enqueue
+	(*Item)(nil),             // 73: raftboard.board.v1.Item
+	(*Backlog)(nil),          // 74: raftboard.board.v1.Backlog
+	(*Purge)(nil),            // 75: raftboard.board.v1.Purge
+	(*Selection)(nil),        // 76: raftboard.board.v1.Selection
+	(*ListedItem)(nil),       // 77: raftboard.board.v1.ListedItem
+	(*CancelItems)(nil),      // 78: raftboard.board.v1.CancelItems
+	(*RetryItems)(nil),       // 79: raftboard.board.v1.RetryItems
+	(*EditItems)(nil),        // 80: raftboard.board.v1.EditItems
+	(*KeyList)(nil),          // 81: raftboard.board.v1.KeyList
+	(*GroupTurn)(nil),        // 82: raftboard.board.v1.GroupTurn
+	(*QueueSet)(nil),         // 83: raftboard.board.v1.QueueSet
+	(*Rate)(nil),             // 84: raftboard.board.v1.Rate
+	(*QueueRule)(nil),        // 85: raftboard.board.v1.QueueRule
+	(*QueueBudget)(nil),      // 86: raftboard.board.v1.QueueBudget
+	(*Spending)(nil),         // 87: raftboard.board.v1.Spending
+	(*Spent)(nil),            // 88: raftboard.board.v1.Spent
+	(*Grants)(nil),           // 89: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 90: raftboard.board.v1.Retried
+	(*TriggerAdd)(nil),       // 91: raftboard.board.v1.TriggerAdd
+	(*TriggerRemove)(nil),    // 92: raftboard.board.v1.TriggerRemove
+	(*Trigger)(nil),          // 93: raftboard.board.v1.Trigger
+	(*Stall)(nil),            // 94: raftboard.board.v1.Stall
+	(*StallNotices)(nil),     // 95: raftboard.board.v1.StallNotices
+	(*Firing)(nil),           // 96: raftboard.board.v1.Firing
+	(*LockPaths)(nil),        // 97: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 98: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 99: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 100: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 101: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 102: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 103: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 104: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 105: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 106: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 107: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 108: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 109: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 110: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 111: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 112: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 113: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 114: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 115: raftboard.board.v1.Namespace
+	(*ExpirySweep)(nil),      // 116: raftboard.board.v1.ExpirySweep
+	(*BoardSettings)(nil),    // 117: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 118: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 119: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 120: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 121: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 122: raftboard.board.v1.ReadPair
+	(*InputNotes)(nil),       // 123: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 124: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 125: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 126: raftboard.board.v1.Lease
+	(*Rounds)(nil),           // 127: raftboard.board.v1.Rounds
+	(*Lineage)(nil),          // 128: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 129: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 130: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 131: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 132: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 133: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 134: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 135: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 136: raftboard.board.v1.Kept
+	(*Event)(nil),            // 137: raftboard.board.v1.Event
+	(*Node)(nil),             // 138: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 139: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 140: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 141: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 142: raftboard.board.v1.Usage
+	(*DaySeries)(nil),        // 143: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 144: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 145: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 146: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 147: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 148: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 149: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 150: raftboard.board.v1.Result
+	(*Tally)(nil),            // 151: raftboard.board.v1.Tally
+	(*Need)(nil),             // 152: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 153: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 154: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 155: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 156: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 157: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 158: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 159: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 160: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 161: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 162: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 163: raftboard.board.v1.Job
+	(*Floor)(nil),            // 164: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 165: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 166: raftboard.board.v1.Wording
+	(*Report)(nil),           // 167: raftboard.board.v1.Report
+	(*Stripped)(nil),         // 168: raftboard.board.v1.Stripped
+	(*Post)(nil),             // 169: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 170: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 171: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 172: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 173: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 174: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 175: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 176: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 177: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 178: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 179: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 180: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 181: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 182: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 183: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 184: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 185: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 186: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 187: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 188: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 189: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 190: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 191: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 192: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 193: raftboard.board.v1.AttachmentSweep
+	(*StoreSteps)(nil),       // 194: raftboard.board.v1.StoreSteps
+	(*AddCounts)(nil),        // 195: raftboard.board.v1.AddCounts
+	(*ScheduleDue)(nil),      // 196: raftboard.board.v1.ScheduleDue
+	(*WaitFor)(nil),          // 197: raftboard.board.v1.WaitFor
+	(*RepeatChildren)(nil),   // 198: raftboard.board.v1.RepeatChildren
+	(*LendBudget)(nil),       // 199: raftboard.board.v1.LendBudget
+	(*Erase)(nil),            // 200: raftboard.board.v1.Erase
+	(*Scrub)(nil),            // 201: raftboard.board.v1.Scrub
+	(*ScopeLease)(nil),       // 202: raftboard.board.v1.ScopeLease
+	(*Emit)(nil),             // 203: raftboard.board.v1.Emit
+	(*Process)(nil),          // 204: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 205: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 206: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 207: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 208: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 209: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 210: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 211: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 212: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 213: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 214: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 215: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 216: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 217: raftboard.board.v1.Watermark
+	(*File)(nil),             // 218: raftboard.board.v1.File
+	(*FileChange)(nil),       // 219: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 220: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 221: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 222: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 223: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 224: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 225: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 226: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 227: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 228: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 229: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 230: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 231: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 232: raftboard.board.v1.AskedKeys
+	(*GroupRule)(nil),        // 233: raftboard.board.v1.GroupRule
+	(*LeaseScope)(nil),       // 234: raftboard.board.v1.LeaseScope
+	(*StoredPiece)(nil),      // 235: raftboard.board.v1.StoredPiece
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -21326,325 +21531,333 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	21,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
 	23,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	19,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
-	24,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	166, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
-	167, // 7: raftboard.board.v1.Command.stripped:type_name -> raftboard.board.v1.Stripped
-	25,  // 8: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
-	26,  // 9: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
-	27,  // 10: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
-	28,  // 11: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
-	29,  // 12: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
-	30,  // 13: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	34,  // 14: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	35,  // 15: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	36,  // 16: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	37,  // 17: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	38,  // 18: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	39,  // 19: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	40,  // 20: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	41,  // 21: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
-	31,  // 22: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
-	32,  // 23: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	33,  // 24: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
-	43,  // 25: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	46,  // 26: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	47,  // 27: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	42,  // 28: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	48,  // 29: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	49,  // 30: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	50,  // 31: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	54,  // 32: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	58,  // 33: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	55,  // 34: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	56,  // 35: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	59,  // 36: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	60,  // 37: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	62,  // 38: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	63,  // 39: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	64,  // 40: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	65,  // 41: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	68,  // 42: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	69,  // 43: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	70,  // 44: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	61,  // 45: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	71,  // 46: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	74,  // 47: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	99,  // 48: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	103, // 49: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	104, // 50: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	105, // 51: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	106, // 52: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	107, // 53: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	108, // 54: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	109, // 55: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	110, // 56: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	168, // 57: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	169, // 58: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	170, // 59: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	171, // 60: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	172, // 61: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	173, // 62: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	174, // 63: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	175, // 64: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	176, // 65: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	177, // 66: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	178, // 67: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	179, // 68: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	180, // 69: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	181, // 70: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	182, // 71: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	183, // 72: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	184, // 73: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	185, // 74: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	186, // 75: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	77,  // 76: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	78,  // 77: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	79,  // 78: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	82,  // 79: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	96,  // 80: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	97,  // 81: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	187, // 82: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
-	66,  // 83: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	90,  // 84: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
-	91,  // 85: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	166, // 86: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	188, // 87: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	189, // 88: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	190, // 89: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	191, // 90: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	192, // 91: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	193, // 92: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	194, // 93: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
-	195, // 94: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
-	196, // 95: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
-	197, // 96: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
-	198, // 97: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
-	199, // 98: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
-	200, // 99: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
-	137, // 100: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	20,  // 101: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	116, // 102: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	116, // 103: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	201, // 104: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	44,  // 105: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	45,  // 106: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 107: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 108: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	202, // 109: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	45,  // 110: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	45,  // 111: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	202, // 112: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	52,  // 113: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	45,  // 114: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	48,  // 115: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	49,  // 116: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	50,  // 117: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	59,  // 118: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	63,  // 119: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	64,  // 120: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	65,  // 121: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	106, // 122: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	168, // 123: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	176, // 124: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	177, // 125: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	178, // 126: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	179, // 127: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	180, // 128: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	181, // 129: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	188, // 130: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	189, // 131: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	51,  // 132: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	53,  // 133: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	57,  // 134: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	203, // 135: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	60,  // 136: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	202, // 137: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	204, // 138: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	67,  // 139: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	64,  // 140: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	65,  // 141: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	63,  // 142: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	60,  // 143: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	193, // 144: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	72,  // 145: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	73,  // 146: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	45,  // 147: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	202, // 148: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 149: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 150: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	16,  // 151: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
-	75,  // 152: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	75,  // 153: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	75,  // 154: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	80,  // 155: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	80,  // 156: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	205, // 157: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	83,  // 158: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 159: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	206, // 160: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	85,  // 161: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
-	83,  // 162: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	88,  // 163: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	86,  // 164: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	85,  // 165: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	87,  // 166: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 167: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	207, // 168: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 169: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	93,  // 170: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	207, // 171: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	208, // 172: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	94,  // 173: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	92,  // 174: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	202, // 175: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	127, // 176: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	45,  // 177: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	100, // 178: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	101, // 179: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	102, // 180: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	45,  // 181: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	102, // 182: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 183: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 184: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	101, // 185: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	102, // 186: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 187: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	114, // 188: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	209, // 189: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 190: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	45,  // 191: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	202, // 192: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	120, // 193: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	123, // 194: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	128, // 195: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	118, // 196: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 197: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 198: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 199: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	124, // 200: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	89,  // 201: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	127, // 202: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	210, // 203: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	126, // 204: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 205: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	128, // 206: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	17,  // 207: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	130, // 208: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 209: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 210: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	132, // 211: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	201, // 212: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	59,  // 213: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	60,  // 214: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	184, // 215: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	96,  // 216: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 217: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 218: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 219: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 220: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 221: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 222: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	138, // 223: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	137, // 224: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	20,  // 225: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	73,  // 226: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	142, // 227: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	145, // 228: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	144, // 229: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	18,  // 230: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	23,  // 231: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	124, // 232: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	150, // 233: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 234: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 235: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	165, // 236: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	124, // 237: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	148, // 238: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	132, // 239: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	152, // 240: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	149, // 241: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 242: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	150, // 243: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	151, // 244: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	132, // 245: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 246: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	89,  // 247: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	98,  // 248: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	202, // 249: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	123, // 250: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	122, // 251: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	211, // 252: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	76,  // 253: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
-	12,  // 254: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 255: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	139, // 256: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	116, // 257: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	140, // 258: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	212, // 259: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	111, // 260: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	112, // 261: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 262: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 263: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	160, // 264: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	154, // 265: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	117, // 266: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	125, // 267: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	133, // 268: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	135, // 269: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	136, // 270: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	159, // 271: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	164, // 272: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	158, // 273: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	118, // 274: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	119, // 275: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	121, // 276: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	141, // 277: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	163, // 278: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	40,  // 279: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	111, // 280: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	112, // 281: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	113, // 282: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	157, // 283: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	156, // 284: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	111, // 285: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	155, // 286: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	134, // 287: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	213, // 288: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	214, // 289: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	215, // 290: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	216, // 291: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	217, // 292: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	218, // 293: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	162, // 294: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	117, // 295: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	143, // 296: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	84,  // 297: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	146, // 298: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	147, // 299: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	92,  // 300: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	95,  // 301: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	219, // 302: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	220, // 303: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	221, // 304: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	222, // 305: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	223, // 306: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	224, // 307: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	225, // 308: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	129, // 309: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	131, // 310: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	81,  // 311: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	226, // 312: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	227, // 313: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	228, // 314: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	229, // 315: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	115, // 316: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
-	23,  // 317: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	139, // 318: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	319, // [319:319] is the sub-list for method output_type
-	319, // [319:319] is the sub-list for method input_type
-	319, // [319:319] is the sub-list for extension type_name
-	319, // [319:319] is the sub-list for extension extendee
-	0,   // [0:319] is the sub-list for field type_name
+	25,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
+	167, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	168, // 7: raftboard.board.v1.Command.stripped:type_name -> raftboard.board.v1.Stripped
+	24,  // 8: raftboard.board.v1.Command.trace:type_name -> raftboard.board.v1.TraceContext
+	26,  // 9: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
+	27,  // 10: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
+	28,  // 11: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
+	29,  // 12: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
+	30,  // 13: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
+	31,  // 14: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
+	35,  // 15: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	36,  // 16: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	37,  // 17: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	38,  // 18: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	39,  // 19: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	40,  // 20: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	41,  // 21: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	42,  // 22: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	32,  // 23: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
+	33,  // 24: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
+	34,  // 25: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
+	44,  // 26: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	47,  // 27: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	48,  // 28: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	43,  // 29: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	49,  // 30: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	50,  // 31: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	51,  // 32: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	55,  // 33: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	59,  // 34: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	56,  // 35: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	57,  // 36: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	60,  // 37: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 38: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	63,  // 39: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	64,  // 40: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	65,  // 41: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	66,  // 42: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	69,  // 43: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	70,  // 44: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	71,  // 45: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	62,  // 46: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	72,  // 47: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	75,  // 48: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	100, // 49: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	104, // 50: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	105, // 51: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	106, // 52: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	107, // 53: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	108, // 54: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	109, // 55: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	110, // 56: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	111, // 57: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	169, // 58: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	170, // 59: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	171, // 60: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	172, // 61: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	173, // 62: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	174, // 63: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	175, // 64: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	176, // 65: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	177, // 66: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	178, // 67: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	179, // 68: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	180, // 69: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	181, // 70: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	182, // 71: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	183, // 72: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	184, // 73: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	185, // 74: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	186, // 75: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	187, // 76: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	78,  // 77: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	79,  // 78: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	80,  // 79: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	83,  // 80: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	97,  // 81: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	98,  // 82: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	188, // 83: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	67,  // 84: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
+	91,  // 85: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	92,  // 86: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	167, // 87: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	189, // 88: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	190, // 89: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	191, // 90: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	192, // 91: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	193, // 92: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	194, // 93: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	195, // 94: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
+	196, // 95: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
+	197, // 96: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
+	198, // 97: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
+	199, // 98: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
+	200, // 99: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
+	201, // 100: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
+	202, // 101: raftboard.board.v1.Command.scope_lease:type_name -> raftboard.board.v1.ScopeLease
+	203, // 102: raftboard.board.v1.Command.emit:type_name -> raftboard.board.v1.Emit
+	138, // 103: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	20,  // 104: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	117, // 105: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	117, // 106: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	204, // 107: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	45,  // 108: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	46,  // 109: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 110: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 111: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	205, // 112: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	46,  // 113: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 114: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	205, // 115: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	53,  // 116: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	46,  // 117: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	49,  // 118: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	50,  // 119: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	51,  // 120: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	60,  // 121: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	64,  // 122: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	65,  // 123: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	66,  // 124: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	107, // 125: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	169, // 126: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	177, // 127: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	178, // 128: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	179, // 129: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	180, // 130: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	181, // 131: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	182, // 132: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	189, // 133: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	190, // 134: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	52,  // 135: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	54,  // 136: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	58,  // 137: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	206, // 138: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	61,  // 139: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	205, // 140: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	207, // 141: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	68,  // 142: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	65,  // 143: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	66,  // 144: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	64,  // 145: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	61,  // 146: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	194, // 147: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	203, // 148: raftboard.board.v1.WorkStep.emit:type_name -> raftboard.board.v1.Emit
+	73,  // 149: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	74,  // 150: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	46,  // 151: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	205, // 152: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 153: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 154: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	16,  // 155: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
+	76,  // 156: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	76,  // 157: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	76,  // 158: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	81,  // 159: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	81,  // 160: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	208, // 161: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	84,  // 162: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	86,  // 163: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	209, // 164: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	86,  // 165: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 166: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	89,  // 167: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	87,  // 168: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	86,  // 169: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	88,  // 170: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 171: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	210, // 172: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 173: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	94,  // 174: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	210, // 175: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	211, // 176: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	95,  // 177: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	93,  // 178: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	205, // 179: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	128, // 180: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	46,  // 181: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	101, // 182: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	102, // 183: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	103, // 184: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	46,  // 185: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	103, // 186: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 187: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 188: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	102, // 189: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	103, // 190: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 191: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	115, // 192: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	212, // 193: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 194: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	46,  // 195: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	205, // 196: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	121, // 197: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	124, // 198: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	129, // 199: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	119, // 200: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 201: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 202: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 203: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	125, // 204: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	90,  // 205: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	128, // 206: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	213, // 207: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	127, // 208: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 209: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	129, // 210: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	17,  // 211: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	131, // 212: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 213: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 214: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	133, // 215: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	204, // 216: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	60,  // 217: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 218: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	185, // 219: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	97,  // 220: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 221: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 222: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 223: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 224: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 225: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 226: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	139, // 227: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	138, // 228: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	20,  // 229: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	74,  // 230: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	143, // 231: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	146, // 232: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	145, // 233: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	18,  // 234: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	23,  // 235: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	125, // 236: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	151, // 237: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 238: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 239: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	166, // 240: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	125, // 241: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	149, // 242: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	133, // 243: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	153, // 244: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	150, // 245: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 246: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	151, // 247: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	152, // 248: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	133, // 249: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 250: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	90,  // 251: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	99,  // 252: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	205, // 253: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	124, // 254: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	123, // 255: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	214, // 256: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	77,  // 257: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
+	24,  // 258: raftboard.board.v1.Result.trace:type_name -> raftboard.board.v1.TraceContext
+	12,  // 259: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 260: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	140, // 261: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	117, // 262: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	141, // 263: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	215, // 264: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	112, // 265: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	113, // 266: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 267: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 268: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	161, // 269: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	155, // 270: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	118, // 271: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	126, // 272: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	134, // 273: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	136, // 274: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	137, // 275: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	160, // 276: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	165, // 277: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	159, // 278: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	119, // 279: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	120, // 280: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	122, // 281: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	142, // 282: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	164, // 283: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	41,  // 284: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	112, // 285: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	113, // 286: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	114, // 287: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	158, // 288: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	157, // 289: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	112, // 290: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	156, // 291: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	135, // 292: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	216, // 293: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	217, // 294: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	218, // 295: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	219, // 296: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	220, // 297: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	221, // 298: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	163, // 299: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	118, // 300: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	144, // 301: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	85,  // 302: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	147, // 303: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	148, // 304: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	93,  // 305: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	96,  // 306: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	222, // 307: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	223, // 308: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	224, // 309: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	225, // 310: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	226, // 311: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	227, // 312: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	228, // 313: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	130, // 314: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	132, // 315: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	82,  // 316: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	229, // 317: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	230, // 318: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	231, // 319: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	232, // 320: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	116, // 321: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
+	233, // 322: raftboard.board.v1.SnapshotRecord.group_rule:type_name -> raftboard.board.v1.GroupRule
+	234, // 323: raftboard.board.v1.SnapshotRecord.lease_scope:type_name -> raftboard.board.v1.LeaseScope
+	235, // 324: raftboard.board.v1.SnapshotRecord.piece:type_name -> raftboard.board.v1.StoredPiece
+	23,  // 325: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	140, // 326: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	327, // [327:327] is the sub-list for method output_type
+	327, // [327:327] is the sub-list for method input_type
+	327, // [327:327] is the sub-list for extension type_name
+	327, // [327:327] is the sub-list for extension extendee
+	0,   // [0:327] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -21661,6 +21874,9 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_schedules_proto_init()
 	file_fsm_pb_waits_proto_init()
 	file_fsm_pb_erase_proto_init()
+	file_fsm_pb_groups_proto_init()
+	file_fsm_pb_scope_proto_init()
+	file_fsm_pb_pieces_proto_init()
 	file_fsm_pb_board_proto_msgTypes[4].OneofWrappers = []any{
 		(*Command_Lead)(nil),
 		(*Command_Tick)(nil),
@@ -21754,15 +21970,17 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_LendBudget)(nil),
 		(*Command_Erase)(nil),
 		(*Command_Scrub)(nil),
+		(*Command_ScopeLease)(nil),
+		(*Command_Emit)(nil),
 	}
-	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[12].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[33].OneofWrappers = []any{
 		(*Guard_Version)(nil),
 		(*Guard_Lease)(nil),
 		(*Guard_Exists)(nil),
 		(*Guard_Absent)(nil),
 	}
-	file_fsm_pb_board_proto_msgTypes[34].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[35].OneofWrappers = []any{
 		(*TxnOp_Set)(nil),
 		(*TxnOp_Append)(nil),
 		(*TxnOp_Delete)(nil),
@@ -21781,36 +21999,37 @@ func file_fsm_pb_board_proto_init() {
 		(*TxnOp_Review)(nil),
 		(*TxnOp_MovePointer)(nil),
 	}
-	file_fsm_pb_board_proto_msgTypes[40].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[41].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[43].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[45].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[48].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[42].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[44].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[46].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[49].OneofWrappers = []any{
 		(*WorkStep_Complete)(nil),
 		(*WorkStep_Fail)(nil),
 		(*WorkStep_Release)(nil),
 		(*WorkStep_ClaimNext)(nil),
 		(*WorkStep_StoreSteps)(nil),
+		(*WorkStep_Emit)(nil),
 	}
-	file_fsm_pb_board_proto_msgTypes[49].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[50].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[51].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[53].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[60].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[63].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[66].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[71].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[77].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[84].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[52].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[54].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[67].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[72].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[78].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[85].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[87].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[86].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[90].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[95].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[97].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[106].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[130].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[142].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[91].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[96].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[98].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[107].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[131].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[143].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -21864,6 +22083,9 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_Awaited)(nil),
 		(*SnapshotRecord_AskedKeys)(nil),
 		(*SnapshotRecord_ExpirySweep)(nil),
+		(*SnapshotRecord_GroupRule)(nil),
+		(*SnapshotRecord_LeaseScope)(nil),
+		(*SnapshotRecord_Piece)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -21871,7 +22093,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      19,
-			NumMessages:   147,
+			NumMessages:   148,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -95,7 +95,7 @@ func isLevel6Field(d protoreflect.FieldDescriptor) bool {
 
 // isLevel7Field tells whether d is a field that feature level 6 does not have.
 func isLevel7Field(d protoreflect.FieldDescriptor) bool {
-	return isAddedField(d, firstLevel7Field) || d.Name() == "stripped"
+	return isAddedField(d, firstLevel7Field) || d.Name() == "stripped" || d.FullName() == "raftboard.board.v1.Command.trace"
 }
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
@@ -251,7 +251,10 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Entry":            25,
 	"File":             17,
 	"FollowUp":         15,
+	"GroupRule":        1,
 	"InputGaps":        7,
+	"LeaseScope":       1,
+	"StoredPiece":      1,
 	"Invalidation":     10,
 	"Item":             14,
 	"JobStep":          9,

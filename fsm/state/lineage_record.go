@@ -23,6 +23,7 @@ const (
 	outdatedJobTag, hasChildrenTag               = 23, 24
 	feedsTag, feedsDepthTag, beganEarlyTag       = 25, 26, 27
 	resultErasedTag                              = 28
+	traceParentTag, traceStateTag                = 29, 30
 )
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {
@@ -73,6 +74,8 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 	e.added(feedsDepthTag, uint64(v.FeedsDepth))
 	e.flagField(beganEarlyTag, v.BeganEarly)
 	e.flagField(resultErasedTag, v.ResultErased)
+	e.textField(traceParentTag, v.TraceParent)
+	e.textField(traceStateTag, v.TraceState)
 }
 
 func (r *reader) lineage(l *boardpb.Lease) {
@@ -128,6 +131,12 @@ func (r *reader) lineage(l *boardpb.Lease) {
 	v.FeedsDepth = uint32(r.added(feedsDepthTag))
 	v.BeganEarly = r.added(beganEarlyTag) != 0
 	v.ResultErased = r.added(resultErasedTag) != 0
+	if r.has(traceParentTag) {
+		v.TraceParent = r.str()
+	}
+	if r.has(traceStateTag) {
+		v.TraceState = r.str()
+	}
 }
 
 // linkMemory is the price of a pair in an index, beside its texts.
@@ -144,7 +153,7 @@ func lineageMemory(l *boardpb.Lease) (memory int) {
 		if v.ParentSum != 0 {
 			memory += familyMemory
 		}
-		memory += len(v.Chain) + len(v.ParentPoster) + len(v.HeldUpBy) + len(v.OutdatedJob)
+		memory += len(v.Chain) + len(v.ParentPoster) + len(v.HeldUpBy) + len(v.OutdatedJob) + len(v.TraceParent) + len(v.TraceState)
 		memory += len(v.Gaps.GetOutdatedBy()) + len(v.Gaps.GetDoubtfulSource())
 	}
 	return memory

@@ -16,7 +16,7 @@ import (
 type tableSet uint64
 
 // maxTables may rise to 64, the bits of a tableSet. But each time a board is published to readers, this many indexes are copied.
-const maxTables = 49
+const maxTables = 52
 
 // each visits the tables of the set in the order of the list.
 func (s tableSet) each(visit func(anyTable)) {

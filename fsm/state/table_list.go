@@ -60,4 +60,7 @@ var tables, tableByArm = listTables(
 	plain(awaitedTable, "awaited", idOfAwaited, (*encoder).awaited, descriptor{commit: (*Txn).commitAwaited, fork: (*forking).awaited}),
 	plain(askedTable, "asked_keys", idOfAskedKeys, (*encoder).askedKeys, descriptor{fork: (*forking).askedKeys}),
 	plain(sweepTable, "expiry_sweep", func(*boardpb.ExpirySweep) string { return sweepKey }, (*encoder).expirySweep, descriptor{}),
+	groupRuleRecords(),
+	leaseScopeRecords(),
+	pieceRecords(),
 )

@@ -456,6 +456,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Tree
 	//	*ReadRequest_Advice
 	//	*ReadRequest_Erasure
+	//	*ReadRequest_Follow
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1085,6 +1086,15 @@ func (x *ReadRequest) GetErasure() *ErasureQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetFollow() *FollowQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Follow); ok {
+			return x.Follow
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1325,6 +1335,10 @@ type ReadRequest_Erasure struct {
 	Erasure *ErasureQuery `protobuf:"bytes,173,opt,name=erasure,proto3,oneof"`
 }
 
+type ReadRequest_Follow struct {
+	Follow *FollowQuery `protobuf:"bytes,174,opt,name=follow,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1442,6 +1456,8 @@ func (*ReadRequest_Tree) isReadRequest_Query() {}
 func (*ReadRequest_Advice) isReadRequest_Query() {}
 
 func (*ReadRequest_Erasure) isReadRequest_Query() {}
+
+func (*ReadRequest_Follow) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5211,6 +5227,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Tree
 	//	*ReadResponse_Advice
 	//	*ReadResponse_Erasure
+	//	*ReadResponse_Follow
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5847,6 +5864,15 @@ func (x *ReadResponse) GetErasure() *ErasureAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetFollow() *FollowAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Follow); ok {
+			return x.Follow
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -6087,6 +6113,10 @@ type ReadResponse_Erasure struct {
 	Erasure *ErasureAnswer `protobuf:"bytes,173,opt,name=erasure,proto3,oneof"`
 }
 
+type ReadResponse_Follow struct {
+	Follow *FollowAnswer `protobuf:"bytes,174,opt,name=follow,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -6204,6 +6234,8 @@ func (*ReadResponse_Tree) isReadResponse_Answer() {}
 func (*ReadResponse_Advice) isReadResponse_Answer() {}
 
 func (*ReadResponse_Erasure) isReadResponse_Answer() {}
+
+func (*ReadResponse_Follow) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14145,7 +14177,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x19transport/pb/advice.proto\x1a\x18transport/pb/erase.proto\x1a\x17transport/pb/tree.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x19transport/pb/advice.proto\x1a\x18transport/pb/erase.proto\x1a\x19transport/pb/follow.proto\x1a\x17transport/pb/tree.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -14157,7 +14189,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
-	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xdc\x1a\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\x92\x1b\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -14231,7 +14263,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05waits\x18\xaa\x01 \x01(\v2\x18.raftboard.v1.WaitsQueryH\x00R\x05waits\x12.\n" +
 	"\x04tree\x18\xab\x01 \x01(\v2\x17.raftboard.v1.TreeQueryH\x00R\x04tree\x124\n" +
 	"\x06advice\x18\xac\x01 \x01(\v2\x19.raftboard.v1.AdviceQueryH\x00R\x06advice\x127\n" +
-	"\aerasure\x18\xad\x01 \x01(\v2\x1a.raftboard.v1.ErasureQueryH\x00R\aerasureB\a\n" +
+	"\aerasure\x18\xad\x01 \x01(\v2\x1a.raftboard.v1.ErasureQueryH\x00R\aerasure\x124\n" +
+	"\x06follow\x18\xae\x01 \x01(\v2\x19.raftboard.v1.FollowQueryH\x00R\x06followB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"\x84\x01\n" +
@@ -14531,7 +14564,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xda\x1b\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x91\x1c\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -14605,7 +14638,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05waits\x18\xaa\x01 \x01(\v2\x19.raftboard.v1.WaitsAnswerH\x00R\x05waits\x12/\n" +
 	"\x04tree\x18\xab\x01 \x01(\v2\x18.raftboard.v1.TreeAnswerH\x00R\x04tree\x125\n" +
 	"\x06advice\x18\xac\x01 \x01(\v2\x1a.raftboard.v1.AdviceAnswerH\x00R\x06advice\x128\n" +
-	"\aerasure\x18\xad\x01 \x01(\v2\x1b.raftboard.v1.ErasureAnswerH\x00R\aerasureB\b\n" +
+	"\aerasure\x18\xad\x01 \x01(\v2\x1b.raftboard.v1.ErasureAnswerH\x00R\aerasure\x125\n" +
+	"\x06follow\x18\xae\x01 \x01(\v2\x1a.raftboard.v1.FollowAnswerH\x00R\x06followB\b\n" +
 	"\x06answer\"\xa0\x02\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -15576,76 +15610,78 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*TreeQuery)(nil),            // 186: raftboard.v1.TreeQuery
 	(*AdviceQuery)(nil),          // 187: raftboard.v1.AdviceQuery
 	(*ErasureQuery)(nil),         // 188: raftboard.v1.ErasureQuery
-	(pb.LeaseState)(0),           // 189: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 190: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 191: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 192: raftboard.board.v1.NamespaceCounts
-	(*pb.Spending)(nil),          // 193: raftboard.board.v1.Spending
-	(*pb.Ended)(nil),             // 194: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 195: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 196: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 197: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 198: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 199: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 200: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 201: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 202: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 203: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 204: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 205: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 206: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 207: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 208: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 209: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 210: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 211: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 212: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 213: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 214: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 215: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 216: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 217: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 218: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 219: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 220: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 221: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 222: raftboard.v1.StepsAnswer
-	(*WaitsAnswer)(nil),          // 223: raftboard.v1.WaitsAnswer
-	(*TreeAnswer)(nil),           // 224: raftboard.v1.TreeAnswer
-	(*ErasureAnswer)(nil),        // 225: raftboard.v1.ErasureAnswer
-	(*pb.Entry)(nil),             // 226: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 227: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 228: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 229: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 230: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 231: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 232: raftboard.board.v1.Count
-	(*Notice)(nil),               // 233: raftboard.v1.Notice
-	(*StartAdvice)(nil),          // 234: raftboard.v1.StartAdvice
-	(Verdict)(0),                 // 235: raftboard.v1.Verdict
-	(*StuckAdvice)(nil),          // 236: raftboard.v1.StuckAdvice
-	(*pb.Wording)(nil),           // 237: raftboard.board.v1.Wording
-	(*pb.Attachment)(nil),        // 238: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 239: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 240: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 241: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 242: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 243: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 244: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),             // 245: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 246: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 247: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 248: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 249: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 250: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 251: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 252: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 253: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 254: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 255: raftboard.v1.AttachmentStoreState
-	(*ScrubState)(nil),           // 256: raftboard.v1.ScrubState
-	(*pb.Node)(nil),              // 257: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 258: raftboard.board.v1.Actor
+	(*FollowQuery)(nil),          // 189: raftboard.v1.FollowQuery
+	(pb.LeaseState)(0),           // 190: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 191: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 192: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 193: raftboard.board.v1.NamespaceCounts
+	(*pb.Spending)(nil),          // 194: raftboard.board.v1.Spending
+	(*pb.Ended)(nil),             // 195: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 196: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 197: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 198: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 199: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 200: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 201: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 202: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 203: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 204: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 205: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 206: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 207: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 208: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 209: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 210: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 211: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 212: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 213: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 214: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 215: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 216: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 217: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 218: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 219: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 220: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 221: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 222: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 223: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 224: raftboard.v1.WaitsAnswer
+	(*TreeAnswer)(nil),           // 225: raftboard.v1.TreeAnswer
+	(*ErasureAnswer)(nil),        // 226: raftboard.v1.ErasureAnswer
+	(*FollowAnswer)(nil),         // 227: raftboard.v1.FollowAnswer
+	(*pb.Entry)(nil),             // 228: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 229: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 230: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 231: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 232: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 233: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 234: raftboard.board.v1.Count
+	(*Notice)(nil),               // 235: raftboard.v1.Notice
+	(*StartAdvice)(nil),          // 236: raftboard.v1.StartAdvice
+	(Verdict)(0),                 // 237: raftboard.v1.Verdict
+	(*StuckAdvice)(nil),          // 238: raftboard.v1.StuckAdvice
+	(*pb.Wording)(nil),           // 239: raftboard.board.v1.Wording
+	(*pb.Attachment)(nil),        // 240: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 241: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 242: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 243: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 244: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 245: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 246: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),             // 247: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 248: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 249: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 250: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 251: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 252: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 253: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 254: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 255: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 256: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 257: raftboard.v1.AttachmentStoreState
+	(*ScrubState)(nil),           // 258: raftboard.v1.ScrubState
+	(*pb.Node)(nil),              // 259: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 260: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	161, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -15711,298 +15747,300 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	186, // 60: raftboard.v1.ReadRequest.tree:type_name -> raftboard.v1.TreeQuery
 	187, // 61: raftboard.v1.ReadRequest.advice:type_name -> raftboard.v1.AdviceQuery
 	188, // 62: raftboard.v1.ReadRequest.erasure:type_name -> raftboard.v1.ErasureQuery
-	189, // 63: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	190, // 64: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	14,  // 65: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
-	17,  // 66: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	191, // 67: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	192, // 68: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	193, // 69: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
-	194, // 70: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	28,  // 71: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	68,  // 72: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	29,  // 73: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	29,  // 74: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	29,  // 75: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	29,  // 76: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	195, // 77: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	31,  // 78: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	33,  // 79: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	34,  // 80: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	196, // 81: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	192, // 82: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	37,  // 83: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	197, // 84: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
-	36,  // 85: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
-	29,  // 86: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	198, // 87: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	39,  // 88: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	41,  // 89: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	199, // 90: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	200, // 91: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	162, // 92: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 93: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	194, // 94: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	62,  // 95: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	63,  // 96: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	65,  // 97: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	66,  // 98: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	67,  // 99: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	77,  // 100: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	78,  // 101: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	79,  // 102: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	85,  // 103: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	100, // 104: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	87,  // 105: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	89,  // 106: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	88,  // 107: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	96,  // 108: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	97,  // 109: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	84,  // 110: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	69,  // 111: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	74,  // 112: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 113: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	91,  // 114: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	94,  // 115: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	92,  // 116: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	93,  // 117: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	95,  // 118: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	59,  // 119: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	201, // 120: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	202, // 121: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	203, // 122: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	204, // 123: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	205, // 124: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	206, // 125: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	207, // 126: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	208, // 127: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	209, // 128: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	210, // 129: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	43,  // 130: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	211, // 131: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 132: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 133: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 134: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 135: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 136: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	38,  // 137: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	40,  // 138: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	212, // 139: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	213, // 140: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	214, // 141: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	215, // 142: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	216, // 143: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	217, // 144: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	218, // 145: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	219, // 146: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	220, // 147: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	221, // 148: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	222, // 149: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	223, // 150: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
-	224, // 151: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
-	70,  // 152: raftboard.v1.ReadResponse.advice:type_name -> raftboard.v1.AdviceAnswer
-	225, // 153: raftboard.v1.ReadResponse.erasure:type_name -> raftboard.v1.ErasureAnswer
-	226, // 154: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	227, // 155: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	228, // 156: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	195, // 157: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	229, // 158: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	226, // 159: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	195, // 160: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	64,  // 161: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	226, // 162: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	227, // 163: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	195, // 164: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	68,  // 165: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	227, // 166: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	196, // 167: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	230, // 168: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	231, // 169: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	192, // 170: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	227, // 171: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 172: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	232, // 173: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	73,  // 174: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	72,  // 175: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	71,  // 176: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
-	233, // 177: raftboard.v1.AdviceAnswer.notices:type_name -> raftboard.v1.Notice
-	234, // 178: raftboard.v1.AdviceAnswer.start:type_name -> raftboard.v1.StartAdvice
-	235, // 179: raftboard.v1.AdviceAnswer.verdict:type_name -> raftboard.v1.Verdict
-	69,  // 180: raftboard.v1.AdviceAnswer.queue:type_name -> raftboard.v1.QueueAnswer
-	236, // 181: raftboard.v1.AdviceAnswer.stuck:type_name -> raftboard.v1.StuckAdvice
-	237, // 182: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
-	76,  // 183: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	75,  // 184: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	76,  // 185: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
-	195, // 186: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	195, // 187: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	196, // 188: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	231, // 189: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	238, // 190: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	238, // 191: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	239, // 192: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	232, // 193: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	237, // 194: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
-	240, // 195: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	241, // 196: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	192, // 197: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	242, // 198: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	80,  // 199: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	243, // 200: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	192, // 201: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	240, // 202: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	244, // 203: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	82,  // 204: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	81,  // 205: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	237, // 206: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	228, // 207: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	245, // 208: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 209: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	226, // 210: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	226, // 211: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	195, // 212: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	195, // 213: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	83,  // 214: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	86,  // 215: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	246, // 216: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	195, // 217: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	226, // 218: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	195, // 219: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	90,  // 220: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	99,  // 221: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	226, // 222: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	247, // 223: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	248, // 224: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	249, // 225: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	250, // 226: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	91,  // 227: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	251, // 228: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	99,  // 229: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	98,  // 230: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	230, // 231: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	232, // 232: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	231, // 233: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	237, // 234: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	252, // 235: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	253, // 236: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	227, // 237: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 238: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 239: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	102, // 240: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	101, // 241: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 242: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	61,  // 243: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	104, // 244: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	103, // 245: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	143, // 246: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 247: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	190, // 248: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	109, // 249: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	226, // 250: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	110, // 251: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	111, // 252: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	113, // 253: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	162, // 254: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	195, // 255: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	143, // 256: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	105, // 257: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	106, // 258: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	112, // 259: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	240, // 260: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	226, // 261: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	195, // 262: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	116, // 263: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	117, // 264: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	118, // 265: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	254, // 266: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	246, // 267: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	123, // 268: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 269: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	86,  // 270: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	121, // 271: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 272: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 273: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	125, // 274: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	124, // 275: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	255, // 276: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	256, // 277: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
-	123, // 278: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 279: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	121, // 280: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 281: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 282: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	257, // 283: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	258, // 284: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	257, // 285: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 286: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	257, // 287: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 288: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	257, // 289: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	144, // 290: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	257, // 291: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	257, // 292: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 293: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	257, // 294: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	161, // 295: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	151, // 296: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	162, // 297: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 298: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	152, // 299: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	162, // 300: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	123, // 301: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	101, // 302: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 303: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 304: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	105, // 305: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	107, // 306: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	114, // 307: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	119, // 308: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	126, // 309: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	128, // 310: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	130, // 311: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	132, // 312: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	134, // 313: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	136, // 314: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	138, // 315: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	140, // 316: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	142, // 317: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	145, // 318: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	147, // 319: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	149, // 320: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	151, // 321: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	153, // 322: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	155, // 323: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	159, // 324: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	157, // 325: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	103, // 326: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 327: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	61,  // 328: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	106, // 329: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	108, // 330: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	115, // 331: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	120, // 332: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	127, // 333: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	129, // 334: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	131, // 335: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	133, // 336: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	135, // 337: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	137, // 338: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	139, // 339: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	141, // 340: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	143, // 341: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	146, // 342: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	148, // 343: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	150, // 344: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	152, // 345: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	154, // 346: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	156, // 347: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	160, // 348: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	158, // 349: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	326, // [326:350] is the sub-list for method output_type
-	302, // [302:326] is the sub-list for method input_type
-	302, // [302:302] is the sub-list for extension type_name
-	302, // [302:302] is the sub-list for extension extendee
-	0,   // [0:302] is the sub-list for field type_name
+	189, // 63: raftboard.v1.ReadRequest.follow:type_name -> raftboard.v1.FollowQuery
+	190, // 64: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	191, // 65: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	14,  // 66: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
+	17,  // 67: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	192, // 68: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	193, // 69: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	194, // 70: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
+	195, // 71: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	28,  // 72: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	68,  // 73: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	29,  // 74: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	29,  // 75: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	29,  // 76: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	29,  // 77: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	196, // 78: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	31,  // 79: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	33,  // 80: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	34,  // 81: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	197, // 82: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	193, // 83: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	37,  // 84: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	198, // 85: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	36,  // 86: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
+	29,  // 87: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	199, // 88: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	39,  // 89: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	41,  // 90: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	200, // 91: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	201, // 92: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	162, // 93: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 94: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	195, // 95: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	62,  // 96: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	63,  // 97: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	65,  // 98: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	66,  // 99: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	67,  // 100: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	77,  // 101: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	78,  // 102: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	79,  // 103: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	85,  // 104: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	100, // 105: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	87,  // 106: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	89,  // 107: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	88,  // 108: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	96,  // 109: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	97,  // 110: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	84,  // 111: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	69,  // 112: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	74,  // 113: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 114: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	91,  // 115: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	94,  // 116: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	92,  // 117: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	93,  // 118: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	95,  // 119: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	59,  // 120: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	202, // 121: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	203, // 122: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	204, // 123: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	205, // 124: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	206, // 125: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	207, // 126: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	208, // 127: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	209, // 128: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	210, // 129: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	211, // 130: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	43,  // 131: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	212, // 132: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 133: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 134: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 135: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 136: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 137: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	38,  // 138: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	40,  // 139: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	213, // 140: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	214, // 141: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	215, // 142: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	216, // 143: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	217, // 144: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	218, // 145: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	219, // 146: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	220, // 147: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	221, // 148: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	222, // 149: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	223, // 150: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	224, // 151: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	225, // 152: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
+	70,  // 153: raftboard.v1.ReadResponse.advice:type_name -> raftboard.v1.AdviceAnswer
+	226, // 154: raftboard.v1.ReadResponse.erasure:type_name -> raftboard.v1.ErasureAnswer
+	227, // 155: raftboard.v1.ReadResponse.follow:type_name -> raftboard.v1.FollowAnswer
+	228, // 156: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	229, // 157: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	230, // 158: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	196, // 159: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	231, // 160: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	228, // 161: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	196, // 162: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	64,  // 163: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	228, // 164: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	229, // 165: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	196, // 166: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	68,  // 167: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	229, // 168: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	197, // 169: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	232, // 170: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	233, // 171: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	193, // 172: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	229, // 173: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 174: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	234, // 175: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	73,  // 176: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	72,  // 177: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	71,  // 178: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
+	235, // 179: raftboard.v1.AdviceAnswer.notices:type_name -> raftboard.v1.Notice
+	236, // 180: raftboard.v1.AdviceAnswer.start:type_name -> raftboard.v1.StartAdvice
+	237, // 181: raftboard.v1.AdviceAnswer.verdict:type_name -> raftboard.v1.Verdict
+	69,  // 182: raftboard.v1.AdviceAnswer.queue:type_name -> raftboard.v1.QueueAnswer
+	238, // 183: raftboard.v1.AdviceAnswer.stuck:type_name -> raftboard.v1.StuckAdvice
+	239, // 184: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
+	76,  // 185: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	75,  // 186: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	76,  // 187: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
+	196, // 188: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	196, // 189: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	197, // 190: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	233, // 191: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	240, // 192: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	240, // 193: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	241, // 194: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	234, // 195: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	239, // 196: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
+	242, // 197: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	243, // 198: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	193, // 199: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	244, // 200: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	80,  // 201: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	245, // 202: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	193, // 203: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	242, // 204: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	246, // 205: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	82,  // 206: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	81,  // 207: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	239, // 208: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	230, // 209: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	247, // 210: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 211: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	228, // 212: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	228, // 213: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	196, // 214: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	196, // 215: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	83,  // 216: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	86,  // 217: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	248, // 218: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	196, // 219: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	228, // 220: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	196, // 221: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	90,  // 222: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	99,  // 223: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	228, // 224: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	249, // 225: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	250, // 226: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	251, // 227: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	252, // 228: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	91,  // 229: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	253, // 230: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	99,  // 231: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	98,  // 232: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	232, // 233: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	234, // 234: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	233, // 235: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	239, // 236: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	254, // 237: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	255, // 238: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	229, // 239: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 240: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 241: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	102, // 242: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	101, // 243: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 244: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	61,  // 245: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	104, // 246: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	103, // 247: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	143, // 248: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 249: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	191, // 250: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	109, // 251: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	228, // 252: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	110, // 253: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	111, // 254: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	113, // 255: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	162, // 256: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	196, // 257: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	143, // 258: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	105, // 259: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	106, // 260: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	112, // 261: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	242, // 262: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	228, // 263: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	196, // 264: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	116, // 265: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	117, // 266: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	118, // 267: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	256, // 268: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	248, // 269: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	123, // 270: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 271: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	86,  // 272: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	121, // 273: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 274: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 275: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	125, // 276: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	124, // 277: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	257, // 278: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	258, // 279: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
+	123, // 280: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 281: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	121, // 282: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 283: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 284: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	259, // 285: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	260, // 286: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	259, // 287: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 288: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	259, // 289: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 290: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	259, // 291: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	144, // 292: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	259, // 293: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	259, // 294: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 295: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	259, // 296: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	161, // 297: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	151, // 298: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	162, // 299: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 300: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	152, // 301: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	162, // 302: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	123, // 303: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	101, // 304: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 305: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 306: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	105, // 307: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	107, // 308: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	114, // 309: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	119, // 310: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	126, // 311: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	128, // 312: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	130, // 313: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	132, // 314: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	134, // 315: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	136, // 316: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	138, // 317: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	140, // 318: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	142, // 319: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	145, // 320: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	147, // 321: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	149, // 322: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	151, // 323: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	153, // 324: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	155, // 325: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	159, // 326: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	157, // 327: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	103, // 328: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 329: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	61,  // 330: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	106, // 331: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	108, // 332: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	115, // 333: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	120, // 334: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	127, // 335: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	129, // 336: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	131, // 337: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	133, // 338: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	135, // 339: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	137, // 340: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	139, // 341: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	141, // 342: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	143, // 343: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	146, // 344: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	148, // 345: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	150, // 346: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	152, // 347: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	154, // 348: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	156, // 349: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	160, // 350: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	158, // 351: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	328, // [328:352] is the sub-list for method output_type
+	304, // [304:328] is the sub-list for method input_type
+	304, // [304:304] is the sub-list for extension type_name
+	304, // [304:304] is the sub-list for extension extendee
+	0,   // [0:304] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -16017,6 +16055,7 @@ func file_transport_pb_service_proto_init() {
 	file_transport_pb_attempts_proto_init()
 	file_transport_pb_advice_proto_init()
 	file_transport_pb_erase_proto_init()
+	file_transport_pb_follow_proto_init()
 	file_transport_pb_tree_proto_init()
 	file_transport_pb_waits_proto_init()
 	file_transport_pb_landing_proto_init()
@@ -16081,6 +16120,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Tree)(nil),
 		(*ReadRequest_Advice)(nil),
 		(*ReadRequest_Erasure)(nil),
+		(*ReadRequest_Follow)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[58].OneofWrappers = []any{
@@ -16143,6 +16183,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Tree)(nil),
 		(*ReadResponse_Advice)(nil),
 		(*ReadResponse_Erasure)(nil),
+		(*ReadResponse_Follow)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[77].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[98].OneofWrappers = []any{
