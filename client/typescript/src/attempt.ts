@@ -25,6 +25,7 @@ import {
 import { fetchInputs } from "./files.js";
 import { describeLostGetters } from "./getters.js";
 import { guidedJob } from "./guesses.js";
+import { parseInput } from "./input.js";
 import { beginCalls, forgetCalls, forgetSharedCalls } from "./job-posts.js";
 import type { Journal } from "./journal.js";
 import { Encoded, encode, encoding } from "./json.js";
@@ -36,10 +37,11 @@ import type { Call } from "./session.js";
 import { Steps } from "./steps.js";
 import type { Sync } from "./sync.js";
 import { now, pause } from "./time.js";
-import type { Answer, Attachment, Job, WorkOptions, WorkSummary } from "./types.js";
+import type { Answer, Attachment, Job, WorkSummary } from "./types.js";
 import { AWAIT_THE_CALL, excuse, PendingSteps } from "./unawaited.js";
 import { hasFiles, uploadOutputs } from "./uploads.js";
 import { Waits } from "./waits.js";
+import type { WorkerOptions } from "./worker-options.js";
 
 const FILES_DELAY_MS = 10_000;
 // The least time for a failed job's steps to finish, unless the option ttlMs is set.
@@ -143,7 +145,7 @@ export class Attempt {
     readonly lease: JobLease,
     private readonly journal: Journal,
     readonly slot: Slot,
-    private readonly options: WorkOptions,
+    private readonly options: WorkerOptions,
     private readonly boardOf: BoardOf,
     readonly batch?: Batch,
   ) {
@@ -216,10 +218,10 @@ export class Attempt {
     beginCalls(this);
     try {
       if (await this.#storeKept()) return "done";
-      await this.#prepare();
+      const input = await this.#prepare();
       const result = await new Promise((resolve, reject) => {
         this.#stopWaiting = reject;
-        Promise.resolve(inAttempt(this, fn, this.#job())).then(resolve, reject);
+        Promise.resolve(inAttempt(this, fn, this.#job(input.value))).then(resolve, reject);
       }).finally(() => (this.#pending.jobEnded = true));
       this.#steps.mustRead = true; // A step that begins after the job has returned must ask the board, because the lease may be over.
       const encoded = this.#acceptResult(result);
@@ -381,13 +383,16 @@ export class Attempt {
     this.lease.job.abort(reason);
   }
 
-  async #prepare(): Promise<void> {
+  /** Fetches the item's files, and returns its input. */
+  async #prepare(): Promise<{ value: unknown }> {
     const { session, grant, job } = this.lease;
     if (grant.input_gone) throw new Permanent("the board no longer has the input: give it again with `raftboard edit`");
     for (const warning of grant.input_warnings ?? []) {
       session.warn(`${grant.key}: ${warning}`);
       this.journal.log(`warning: ${warning}`);
     }
+    const { input: schema } = this.options;
+    const input = schema ? await this.#unlessStopped(() => parseInput(schema, grant.input)) : { value: grant.input };
     try {
       if (grant.has_attachments) {
         this.#inputDir = await mkdtemp(join(tmpdir(), "raftboard-inputs-"));
@@ -399,9 +404,20 @@ export class Attempt {
       throw forOtherDisks(error);
     }
     job.signal.throwIfAborted();
+    return input;
   }
 
-  #job(): Job<never> {
+  /** For the user's code that gets no signal, and so could hold its slot for ever. */
+  #unlessStopped<T>(task: () => Promise<T>): Promise<T> {
+    const { signal } = this.lease.job;
+    signal.throwIfAborted();
+    return new Promise((resolve, reject) => {
+      signal.addEventListener("abort", () => reject(signal.reason));
+      task().then(resolve, reject);
+    });
+  }
+
+  #job(input: unknown): Job<never> {
     const { grant, session, job } = this.lease;
     const { key, attempt, lease, needs = [], input_warnings: inputWarnings = [] } = grant;
     const members: EagerMembers = {
@@ -414,7 +430,7 @@ export class Attempt {
       slot: this.slot.number,
       signal: job.signal,
       inputDir: this.#inputDir,
-      input: grant.input as never,
+      input: input as never,
       step: (name: string, fn: (...args: never[]) => unknown, ...args: never[]) => {
         this.#noteCall("step", name);
         const step = this.waits.pass(() => this.#steps.run(name, fn, args));

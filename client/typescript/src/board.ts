@@ -34,6 +34,7 @@ import { postedKeys } from "./wait-request.js";
 import type { Waits } from "./waits.js";
 import { loopAdvice, watch } from "./watch.js";
 import { type Task, Worker } from "./worker.js";
+import type { WorkerOptions } from "./worker-options.js";
 
 const MUTATE_RETRIES = 3;
 const CONTENDED =
@@ -644,7 +645,11 @@ export class Board {
    * // => claims/b ROUGH
    * ```
    */
-  work<Input = unknown>(pattern: string, fn: (job: api.Job<Input>) => unknown, options: api.WorkOptions = {}): Promise<api.WorkSummary> {
+  work<Input = unknown>(
+    pattern: string,
+    fn: (job: api.Job<Input>) => unknown,
+    options: api.WorkOptions & api.InputOption<Input> = {},
+  ): Promise<api.WorkSummary> {
     refuseUnknownOptions("work", options);
     return this.#work(pattern, { one: fn }, options);
   }
@@ -663,13 +668,13 @@ export class Board {
   workBatch<Input = unknown>(
     pattern: string,
     fn: (jobs: api.Job<Input>[]) => unknown,
-    options: api.WorkOptions & { size: number },
+    options: api.WorkOptions & api.InputOption<Input> & { size: number },
   ): Promise<api.WorkSummary> {
     refuseUnknownOptions("workBatch", options ?? {});
     return this.#work(pattern, { many: fn, size: options?.size }, options ?? {});
   }
 
-  #work(pattern: string, task: Task, options: api.WorkOptions): Promise<api.WorkSummary> {
+  #work(pattern: string, task: Task, options: WorkerOptions): Promise<api.WorkSummary> {
     return new Worker(this.#session, pattern, task, options, (attempt) => boundTo(attempt, this)).run();
   }
 

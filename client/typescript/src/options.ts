@@ -6,7 +6,8 @@ const ITEM = ["priority", "delayMs", "needs", "after", "acceptGaps", "assignee",
 const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert", "keyFile", "serverName", "as", "name"];
 const STEERING = ["status", "dependents", "dryRun", "signal", "idempotencyKey"];
 const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs"];
-const WORK = ["concurrency", "untilEmpty", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", "signal", "drainTimeoutMs", "handleSignals"];
+const STOPPING = ["signal", "drainTimeoutMs", "handleSignals"];
+const WORK = ["concurrency", "untilEmpty", "input", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", ...STOPPING];
 
 export const SCHEDULE_EXAMPLE = 'await board.addTrigger("nightly", { cron: "0 22 * * *", post: "claims/nightly/" })';
 

@@ -455,6 +455,23 @@ export interface WorkOptions extends HiddenOption {
   handleSignals?: boolean;
 }
 
+export interface InputOption<Input> {
+  /** `job.input` is what this schema makes of the item's input, and has its type. An input that does not fit parks the item. */
+  input?: InputSchema<Input>;
+}
+
+/** What the worker needs of a Standard Schema, which libraries such as zod, Valibot and ArkType implement. */
+export interface InputSchema<Output> {
+  readonly "~standard": { readonly validate: (value: unknown) => Validated<Output> | Promise<Validated<Output>> };
+}
+
+type Validated<Output> = { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly InputIssue[] };
+
+export interface InputIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
 /**
  * The attempts of one call of `work`, by how they ended. `failed` includes those that parked their item. `waiting` is absent if it is 0.
  */

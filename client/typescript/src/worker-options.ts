@@ -1,20 +1,24 @@
 // Checks the options of a worker before it claims anything.
 import { checkHidden } from "./hidden-files.js";
-import type { WorkOptions } from "./types.js";
+import { checkSchema } from "./input.js";
+import type { InputOption, WorkOptions } from "./types.js";
 import type { Task } from "./worker.js";
+
+export type WorkerOptions = WorkOptions & InputOption<unknown>;
 
 const DAY_MS = 86_400_000;
 const MAX_BATCH = 256;
 
 const isWhole = (value: number, least: number, most: number) => Number.isInteger(value) && value >= least && value <= most;
 
-export function checkWorkOptions(options: WorkOptions): void {
+export function checkWorkOptions(options: WorkerOptions): void {
   const { concurrency = 1, retryAfterMs = 0, drainTimeoutMs = 0 } = options;
   if (!isWhole(concurrency, 1, Infinity)) throw new RangeError("concurrency must be a whole number, 1 or more");
   if (!isWhole(retryAfterMs, 0, DAY_MS)) throw new RangeError(`retryAfterMs must be a whole number from 0 to ${DAY_MS}, a day`);
   if (!isWhole(drainTimeoutMs, 0, DAY_MS)) throw new RangeError(`drainTimeoutMs must be a whole number from 0 to ${DAY_MS}, a day`);
   checkRetryFor(options);
   checkHidden(options);
+  checkSchema(options.input);
 }
 
 export function checkTask(task: Task): void {

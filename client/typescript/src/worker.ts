@@ -13,8 +13,8 @@ import type { Call, Session } from "./session.js";
 import { noteWorkerEnd, noteWorkerStart, type Stoppable } from "./signals.js";
 import { Sync } from "./sync.js";
 import { backoff, pause } from "./time.js";
-import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
-import { checkTask, checkWorkOptions } from "./worker-options.js";
+import type { Answer, Job, WorkSummary } from "./types.js";
+import { checkTask, checkWorkOptions, type WorkerOptions } from "./worker-options.js";
 
 /** So often, outages may stop one item's job without using an attempt. A job can be their cause, and would then run without end. */
 const FREE_OUTAGES = 3;
@@ -43,7 +43,7 @@ export class Worker implements Stoppable {
     private readonly session: Session,
     private readonly pattern: string,
     private readonly task: Task,
-    private readonly options: WorkOptions,
+    private readonly options: WorkerOptions,
     private readonly boardOf: BoardOf,
   ) {
     this.#advisor = new Advisor(session, options);
