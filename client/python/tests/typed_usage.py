@@ -1,8 +1,10 @@
 """mypy checks this file, to show that the blocking client keeps the types of the asyncio one."""
 
-from typing import assert_type
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, assert_type
 
-from raftboard import AsyncBoard, AsyncLease, Board, Entry, Event, Lock, Message, Result, Retried, Rule, Steered
+from raftboard import AsyncBoard, AsyncLease, Board, Entry, Event, Lease, Lock, Message, Result, Retried, Rule, Steered
 
 
 def page(number: int = 1) -> str:
@@ -49,3 +51,36 @@ async def awaiting(board: AsyncBoard) -> None:
     async with board.claim(next="claims/*") as lease:
         assert_type(lease, AsyncLease)
         assert_type(lease.board, AsyncBoard)
+
+
+@dataclass
+class Ask:
+    topic: str
+
+
+async def typed_inputs(board: Board, async_board: AsyncBoard) -> None:
+    def job(lease: Lease[Ask]) -> None:
+        assert_type(lease.input, Ask)
+        lease.board.post_to("claims/parts", lease.input, lease=lease)
+
+    async def async_job(lease: AsyncLease[Ask]) -> None:
+        assert_type(lease.input, Ask)
+
+    async def batch(leases: Sequence[AsyncLease[Ask]]) -> list[str]:
+        return [lease.input.topic for lease in leases]
+
+    def either(lease: Lease[Ask | int]) -> None: ...
+
+    def untyped(lease: Lease) -> None:
+        assert_type(lease.input, Any)
+
+    board.work("claims/*", job, input=Ask)
+    board.work("claims/*", either, input=Ask | int)
+    board.work("claims/*", untyped)
+    board.work("claims/*", lambda lease: assert_type(lease.input, Any))
+    board.work("claims/*", lambda lease: assert_type(lease.input, list[Ask]), input=list[Ask])
+    board.work("claims/*", lambda lease: lease.input.title, input=Ask)  # type: ignore[attr-defined]
+    board.work("claims/*", job, input=int)  # type: ignore[arg-type]
+    board.work_batch("claims/*", lambda leases: [assert_type(leases[0].input, Ask)], size=1, input=Ask)
+    await async_board.work("claims/*", async_job, input=Ask)
+    await async_board.work_batch("claims/*", batch, size=8, input=Ask)

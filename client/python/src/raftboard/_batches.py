@@ -16,6 +16,7 @@ from typing import Any
 from ._attachments import keep_unanswered, share_patience, store_outputs
 from ._attempt_log import Capturing
 from ._causes import (
+    Permanent,
     RetryAfter,
     StopWork,
     ends_worker,
@@ -38,6 +39,7 @@ from ._errors import (
     refused,
 )
 from ._holding import Hold, SharedRenewals, failure_request, release_for, send_with_reports, warn_of_inputs
+from ._inputs import Input, InputType
 from ._job_context import writes_under
 from ._latch import Latch
 from ._lease import AsyncLease, ItemGrant
@@ -150,9 +152,10 @@ class BatchCalls(QueueCalls):
     async def work_batch(
         self,
         pattern: str,
-        function: Callable[[Sequence[AsyncLease]], Awaitable[Iterable[Any] | None]],
+        function: Callable[[Sequence[AsyncLease[Input]]], Awaitable[Iterable[Any] | None]],
         *,
         size: int,
+        input: InputType[Input] = None,
         concurrency: int = 1,
         ttl: float | None = None,
         until_empty: bool = False,
@@ -455,9 +458,10 @@ class BatchWorker(BaseWorker):
             await self._attempt(claim, ready)
 
     async def _fetch_inputs(self, claim: SlotClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
-        """Download the items' files, and return the leases for which the job must run.
+        """Parse the items' inputs, download their files, and return the leases for which the job must run.
 
-        The other attempts end here: their files did not arrive, or this machine has kept an earlier attempt's output.
+        The other attempts end here: their input does not fit, their files did not arrive, or this machine has kept an
+        earlier attempt's output.
         """
         failed: dict[AsyncLease, Exception] = {}
         late_at = now() + (leases[0]._held.limit_at - now()) / 10  # A tenth of the time limit.
@@ -469,8 +473,13 @@ class BatchWorker(BaseWorker):
         leases = [lease for lease in leases if not await self._end_without_job(lease)]
         for lease in leases:
             lease._held.workspace.shared_patience = None
+            try:
+                self._parse_input(lease)
+            except (Permanent, Error) as error:
+                lease._held.log_cause(error)
+                failed[lease] = error
         outage = None  # Once the store is unavailable, the remaining downloads fail with that error without waiting.
-        for lease in (lease for lease in leases if lease._may_have_files):
+        for lease in (lease for lease in leases if lease._may_have_files and lease not in failed):
             try:
                 if outage:
                     raise outage.with_traceback(None)

@@ -15,6 +15,7 @@ from ._client import Client, not_constructed
 from ._disk import Hidden
 from ._engine import BlockingRunner, Coro, drive
 from ._guesses import checking_arguments
+from ._inputs import Input, InputType
 from ._lease import AsyncLease, ItemGrant
 from ._locks import AsyncLock, PathGrant
 from ._phases import AsyncPhaseLock
@@ -115,7 +116,7 @@ class Lock(PathGrant, _BlockingGrant):
     heartbeat = _call(AsyncLock.heartbeat)
 
 
-class Lease(ItemGrant, _BlockingGrant):
+class Lease(ItemGrant[Input], _BlockingGrant):
     """A lease that is renewed in the background.
 
     A job gets one from `work`, and a `with` block from `claim`.
@@ -161,6 +162,10 @@ class PhaseLock(_BlockingGrant):
 
     write = _call(AsyncPhaseLock.write)
     complete = _call(AsyncPhaseLock.complete)
+
+
+def _lease(lease: AsyncLease) -> Lease:
+    return Lease(lease)
 
 
 def _leases(leases: list[AsyncLease]) -> list[Lease]:
@@ -252,11 +257,11 @@ class Board(Client):
     post_and_wait = _call(AsyncBoard.post_and_wait)
     result = _call(AsyncBoard.result)
     post_all = _call(AsyncBoard.post_all)
-    claim = _enter(AsyncBoard.claim, Lease)
+    claim = _enter(AsyncBoard.claim, _lease)
     claim_all = _enter(AsyncBoard.claim_all, _leases)
     claim_batch = _enter(AsyncBoard.claim_batch, _leases)
     finish_batch = _call(AsyncBoard.finish_batch)
-    adopt = _enter(AsyncBoard.adopt, Lease)
+    adopt = _enter(AsyncBoard.adopt, _lease)
     results = _iterate(AsyncBoard.results)
     removed = _call(AsyncBoard.removed)
     claims = _iterate(AsyncBoard.claims)
@@ -336,8 +341,9 @@ class Board(Client):
     def work(
         self,
         pattern: str,
-        function: Callable[[Lease], Any],
+        function: Callable[[Lease[Input]], Any],
         *,
+        input: InputType[Input] = None,
         concurrency: int = 1,
         ttl: float | None = None,
         until_empty: bool = False,
@@ -377,9 +383,10 @@ class Board(Client):
     def work_batch(
         self,
         pattern: str,
-        function: Callable[[Sequence[Lease]], Iterable[Any] | None],
+        function: Callable[[Sequence[Lease[Input]]], Iterable[Any] | None],
         *,
         size: int,
+        input: InputType[Input] = None,
         concurrency: int = 1,
         ttl: float | None = None,
         until_empty: bool = False,

@@ -142,6 +142,7 @@ class Hold:
         self.outlook = ""  # What the board has said will follow a failure, such as "it is parked".
         self.additions: BoardAdditions | None = None  # Only a lease that came from another process has them.
         self.budgeted_names: frozenset[str] | None = None  # The counts that have a budget, once the board was asked.
+        self.parsed_input: tuple[object] | None = None  # In a tuple, because an input may be None.
         self.steps = StepLedger()
         self.gate = WaitGate(grant["key"])
         self.in_batch = False

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Never, cast, overload
+from typing import TYPE_CHECKING, Any, Generic, Never, cast, overload
 
 from ._attachments import excuse_full_disk, fetch_inputs, keep_refused, store_outputs
 from ._causes import seconds_of
@@ -21,6 +21,7 @@ from ._engine import BlockingRunner, T, drive, log
 from ._errors import Error, Gone, RateLimited, Unavailable, refused
 from ._guesses import explaining_arguments
 from ._holding import Hold, failure_request, release_later
+from ._inputs import Input
 from ._job_context import Job, may_serve_node, may_serve_step, place_in, place_of_caller
 from ._locks import AsyncLock, ItemLockClaim, Paths, hold_lock
 from ._records import Attempt, InputGaps, Need, Object, Result, Retried, gaps_in, given
@@ -35,7 +36,7 @@ if TYPE_CHECKING:  # A board gives leases, and a lease gives a board.
     from ._board import AsyncBoard
 
 
-class ItemGrant(Grant):
+class ItemGrant(Grant, Generic[Input]):
     # The following method only explains a common mistake. A type checker must not see it, or it would accept that.
     if not TYPE_CHECKING:
 
@@ -58,11 +59,13 @@ class ItemGrant(Grant):
         return int(self._claimed.get("depth", 0))
 
     @property
-    def input(self) -> Any:
-        """The value with which the item was posted, or None if it was not posted."""
+    def input(self) -> Input:
+        """The value with which the item was posted, or None if it was not posted. `work(input=...)` gives it a type."""
+        if parsed := self._hold.parsed_input:
+            return cast(Input, parsed[0])
         if "input_gone" in self._claimed:
             raise Gone.make("compacted", f"the input of {self.key} is gone", "write checkpoints to another key")
-        return self._claimed.get("input")
+        return cast(Input, self._claimed.get("input"))
 
     @property
     def input_dir(self) -> Path:
@@ -177,7 +180,7 @@ def handle_of(lease: ItemGrant | str | None) -> str | None:
     return lease.handle if isinstance(lease, ItemGrant) else lease
 
 
-class AsyncLease(ItemGrant, AsyncGrant):
+class AsyncLease(ItemGrant[Input], AsyncGrant):
     """A lease that is renewed in the background."""
 
     def __init__(self, hold: Hold, client: Client) -> None:

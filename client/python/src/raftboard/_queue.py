@@ -15,6 +15,7 @@ from ._config import setting
 from ._disk import Attach, Hidden
 from ._engine import backoff, log, now
 from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, check_granted, refused
+from ._inputs import Input, InputType
 from ._job_context import writes_under
 from ._job_posts import between_waits, child_members, parent_of_post, posting_as, send_in_turn, taking_name
 from ._lease import AsyncLease, ItemGrant, handle_of
@@ -289,8 +290,9 @@ class QueueCalls(Client):
     async def work(
         self,
         pattern: str,
-        function: Callable[[AsyncLease], Awaitable[Any]],
+        function: Callable[[AsyncLease[Input]], Awaitable[Any]],
         *,
+        input: InputType[Input] = None,
         concurrency: int = 1,
         ttl: float | None = None,
         until_empty: bool = False,
@@ -313,6 +315,9 @@ class QueueCalls(Client):
         {'claims/square-2': 4, 'claims/square-3': 9}
 
         A queue's name such as "emails" stands for the pattern "emails/**".
+
+        With `input=Ask`, `lease.input` is parsed into that type, as `returns` does for a step. An input that does not
+        fit parks its item, and the job does not run. Annotate the job's argument as `Lease[Ask]` or `AsyncLease[Ask]`.
 
         The worker outlives outages. Once the event `stop` is set, it finishes the items at hand and
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that

@@ -15,7 +15,18 @@ from decimal import Decimal
 from enum import Enum
 from pathlib import Path, PurePath
 from types import UnionType
-from typing import Annotated, Any, Literal, NamedTuple, Union, get_args, get_origin, get_type_hints, is_typeddict
+from typing import (
+    Annotated,
+    Any,
+    Literal,
+    NamedTuple,
+    NotRequired,
+    Union,
+    get_args,
+    get_origin,
+    get_type_hints,
+    is_typeddict,
+)
 from uuid import UUID
 
 # Responses of model providers
@@ -105,20 +116,23 @@ def _field_to_json(value: Any) -> Any:
     return value if isinstance(value, str | int | float | None) else to_json(value)
 
 
-def from_json(hint: Any, value: Any) -> Any:
-    """Build a value of the type `hint`. A hint that names no class leaves the value as it is."""
+def from_json(hint: Any, value: Any, exact: bool = False) -> Any:
+    """Build a value of the type `hint`. A hint that names no class leaves the value as it is.
+
+    `exact` is for a value from another program. A TypedDict then needs its required keys, and true is no number.
+    """
     if hint is Any:
         return value
     kind, members = get_origin(hint) or hint, get_args(hint)
     if kind is Annotated:
-        return from_json(members[0], value)
+        return from_json(members[0], value, exact)
     if kind in (Union, UnionType):
         if type(value) in members:
             return value
         fits = []
         for member in members:
             with suppress(Exception):  # A validator may raise anything at another class's fields.
-                fits.append(from_json(member, value))
+                fits.append(from_json(member, value, exact))
         # Several classes may accept the dict, because a class can ignore fields or fill them in.
         # Prefer the classes that have exactly its fields.
         if len(fits) > 1 and isinstance(value, dict):
@@ -132,20 +146,37 @@ def from_json(hint: Any, value: Any) -> Any:
             return value
     elif not isinstance(kind, type):
         return value
-    elif (built := _instance(kind, members, value)) is not NotImplemented:
+    elif (built := _instance(kind, members, value, exact)) is not NotImplemented:
         return built
     raise TypeError(f"{value!r:.80} does not fit the type {hint}")
 
 
-def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
+def places_of(error: Exception) -> list[str | int]:
+    """Return the names and indexes that lead to the part of a value which `from_json` has refused with this error."""
+    places: list[str | int] = vars(error).setdefault("_raftboard_places", [])
+    return places
+
+
+def _part(place: str | int, hint: Any, value: Any, exact: bool) -> Any:
+    try:
+        return from_json(hint, value, exact)
+    except Exception as error:
+        places_of(error).insert(0, place)
+        raise
+
+
+def _instance(kind: Any, members: tuple[Any, ...], value: Any, exact: bool) -> Any:
     # This returns NotImplemented if the value does not fit `kind`. `members` are its parameters, as in list[int].
     if hasattr(kind, "model_validate_json"):
         return _model(kind, value)
     if is_typeddict(kind) and isinstance(value, dict):
-        return {name: from_json(get_type_hints(kind).get(name, Any), member) for name, member in value.items()}
+        if exact and (missing := _required_keys(kind) - value.keys()):
+            raise TypeError(f"the key {min(missing)!r} is missing")
+        hints = get_type_hints(kind)
+        return {name: _part(name, hints.get(name, Any), member, exact) for name, member in value.items()}
     if hasattr(kind, "__dataclass_fields__") and isinstance(value, dict):
         hints = get_type_hints(kind)
-        found = {name: from_json(hints.get(name, Any), member) for name, member in value.items()}
+        found = {name: _part(name, hints.get(name, Any), member, exact) for name, member in value.items()}
         # The constructor does not take fields with init=False, so those are set afterwards.
         late = {field.name: found.pop(field.name) for field in fields(kind) if not field.init and field.name in found}
         made = kind(**found)
@@ -160,7 +191,7 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
         return timedelta(seconds=value)
     if issubclass(kind, Mapping) and isinstance(value, dict):
         key_type, value_type = (*members, Any, Any)[:2]  # A parameter that is missing counts as Any.
-        pairs = {_key_from_json(key_type, key): from_json(value_type, member) for key, member in value.items()}
+        pairs = {_key_from_json(key_type, key): _part(key, value_type, member, exact) for key, member in value.items()}
         return kind(pairs) if kind in (Counter, OrderedDict) else pairs
     if issubclass(kind, Collection) and not issubclass(kind, str | Mapping) and isinstance(value, list):
         # Find one type for each element. A named tuple has them in its fields, and tuple[int, str] in `members`.
@@ -169,13 +200,21 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
             members = tuple(get_type_hints(kind).get(name, Any) for name in kind._fields)
         elif not (kind is tuple and members and ... not in members):
             members = (members[:1] or (Any,)) * len(value)
-        items = [from_json(*pair) for pair in zip(members, value, strict=True)]
+        items = [_part(index, *pair, exact) for index, pair in enumerate(zip(members, value, strict=True))]
         if inspect.isabstract(kind):  # A list will do for Sequence and the like.
             return items
         make = getattr(kind, "_make", kind)  # A named tuple takes a list only through _make.
         return make(items)
+    if exact and isinstance(value, bool) and kind in (int, float):
+        return NotImplemented
     accepted = (int | float) if kind is float else kind
     return value if isinstance(value, accepted) else NotImplemented
+
+
+def _required_keys(kind: Any) -> set[str]:
+    """Python's own list overlooks NotRequired in an annotation that is a text."""
+    hints = get_type_hints(kind, include_extras=True)
+    return {name for name in kind.__required_keys__ if get_origin(hints[name]) is not NotRequired}
 
 
 def _model(kind: Any, value: Any) -> Any:

@@ -44,6 +44,7 @@ from ._disk import Hidden, HiddenFiles, check_hidden
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable
 from ._holding import Hold, release_for, release_until_budget, warn_of_inputs, with_reason
+from ._inputs import check_input_type, parse_input
 from ._job_context import writes_under
 from ._lease import AsyncLease
 from ._patterns import refuse_list
@@ -74,6 +75,7 @@ class Flag(Protocol):
 class WorkOptions:
     """The options that `work` and `work_batch` share, on Board and on AsyncBoard. `AsyncBoard.work` explains each."""
 
+    input: object
     concurrency: int
     ttl: float | None
     until_empty: bool
@@ -99,6 +101,7 @@ class WorkOptions:
             raise ValueError("drain_timeout must be 0 or more seconds")
         if not 0 <= (self.retry_after or 0) <= MAX_RETRY_AFTER:  # The board would say so only once a job has failed.
             raise ValueError(f"retry_after must be from 0 to {MAX_RETRY_AFTER} seconds")
+        check_input_type(self.input)
         check_hidden(self.hidden)
         check_retry_for(self.retry_for, self.max_attempts, self.retry_after)
 
@@ -485,6 +488,10 @@ class BaseWorker(ABC):
         stuck = Stuck(queue.json | end["stuck"] | {"code": "stuck"}) if "stuck" in end else None
         self._stopped, self._error = True, self._error or error or stuck
 
+    def _parse_input(self, lease: AsyncLease) -> None:
+        if self.options.input is not None:
+            lease._hold.parsed_input = (parse_input(self.options.input, lease.input),)
+
     async def _end_without_job(self, lease: AsyncLease) -> bool:
         """End the attempt if its job need not run, or must not because its budget is spent.
 
@@ -692,6 +699,7 @@ class Worker(BaseWorker):
         try:
             warn_of_inputs(holds)
             with writes_under(holds), ExplainingErrors(holds):
+                self._parse_input(lease)
                 if lease._may_have_files:
                     await lease.download()
                 with AsAgent(claim, holds):
