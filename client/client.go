@@ -70,6 +70,8 @@ type Config struct {
 	// Both may be nil, and must be quick and safe for concurrent use. ProfileConfig needs neither.
 	OnMembers func(Membership)
 	FindNodes func() Membership
+	// Tracer gives posted items the current trace context, and makes a span of each run of a job and of each step. It may be nil.
+	Tracer Tracer
 
 	login *profile.Profile // set by ProfileConfig
 }

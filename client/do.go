@@ -77,8 +77,10 @@ const (
 func (c *Client) do(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	fitReasons(cmd)
 	identity := cmd.IdempotencyKey != "" || (cmd.Loop != "" && cmd.Seq != 0)
-	ans, err := c.callPastJob(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd}, repeat: identity || harmless(cmd), held: waitOf(cmd) > 0,
-		omitValues: ctx.Value(omitValuesKey) == cmd})
+	trace, endSpan := c.traceFor(ctx, cmd)
+	ans, err := c.callPastJob(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd, Trace: trace}, repeat: identity || harmless(cmd),
+		held: waitOf(cmd) > 0, omitValues: ctx.Value(omitValuesKey) == cmd})
+	endSpan(err)
 	if ans.result.GetOutcome() == boardpb.Outcome_OUTCOME_OK || errors.Is(err, ErrUnknown) {
 		partway.Note(ctx, cmd)
 	}

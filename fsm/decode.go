@@ -155,6 +155,9 @@ func (d *decoder) command(b []byte, s *slot) bool {
 			ok = proto.Unmarshal(f.bytes, c.WithReport) == nil
 		case f.is(13, protowire.VarintType):
 			c.TakesAttachments = f.number != 0
+		case f.is(15, protowire.BytesType):
+			c.Trace = new(boardpb.TraceContext)
+			ok = proto.Unmarshal(f.bytes, c.Trace) == nil
 		case f.is(53, protowire.BytesType):
 			ok = d.posts.txn(f.bytes, c)
 		case f.is(64, protowire.BytesType):

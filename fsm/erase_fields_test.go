@@ -117,7 +117,7 @@ var textFates = map[fate]map[protoreflect.Name]string{
 		"Kept":             "id key who field steps",
 		"Lease":            "key owner loop result_ref partial_refs execution needs assignee after poster lock_for repeated_step finished_on wait first_assignee kept_work doubtful_wait",
 		"LeaseRef":         "key",
-		"Lineage":          "cause_item chain parent_poster feeder spared_for held_up_by outdated_job feeds",
+		"Lineage":          "cause_item chain parent_poster feeder spared_for held_up_by outdated_job feeds trace_parent trace_state",
 		"LockPaths":        "paths",
 		"Loop":             "id principal nonce parent label ended_why held_together",
 		"Member":           "name status turn_loop",

@@ -256,6 +256,9 @@ func (s *script) command(toks []string) (r *boardpb.Result, logged bool, err err
 		s.identify(cmd, c)
 	}
 	cmd.Hooked, cmd.TakesAttachments = s.hooked(c), c.opt("files") == "yes"
+	if parent := c.opt("trace"); parent != "" {
+		cmd.Trace = &boardpb.TraceContext{Parent: parent, State: c.opt("tracestate")}
+	}
 	s.operation(cmd, c)
 	if isCluster(cmd) && cmd.Board == s.board {
 		cmd.Board = state.ClusterBoard

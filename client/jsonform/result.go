@@ -58,6 +58,8 @@ func Result(r *boardpb.Result) Object {
 	addInputNotes(&o, r.GetInputNotes())
 	o.AddSet("depth", r.GetDepth())
 	o.AddSet("retried", retried(r.GetRetried()))
+	o.AddSet("traceparent", r.GetTrace().GetParent())
+	o.AddSet("tracestate", r.GetTrace().GetState())
 	o.AddSet("time_limit_in_ms", r.GetTimeLimitInMs())
 	o.AddSet("finish_only", r.GetFinishOnly())
 	o.AddSet("rule", r.GetRule())

@@ -22,7 +22,7 @@ func Check(c *boardpb.Command) *boardpb.Result {
 	if c.UnderItem != "" && state.CheckKey(c.UnderItem) != "" {
 		return bad("under_item", "%+q is not a key: %s", clip(c.UnderItem), state.CheckKey(c.UnderItem))
 	}
-	return firstBad(op.check(o), op.checkWith(c, o))
+	return firstBad(CheckTrace(c.Trace), op.check(o), op.checkWith(c, o))
 }
 
 func checkEnvelope(c *boardpb.Command, op *descriptor) *boardpb.Result {

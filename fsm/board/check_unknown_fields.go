@@ -22,7 +22,7 @@ func allKnown(c *boardpb.Command) bool {
 	case *boardpb.Command_WorkBatch:
 		ok = known(op.WorkBatch) && stepsKnown(op.WorkBatch.GetSteps())
 	}
-	if !ok || c.WithReport != nil {
+	if !ok || c.WithReport != nil || c.Trace != nil {
 		return false
 	}
 	return known(c) && known(c.Actor) && known(c.Hooked)

@@ -311,6 +311,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	}
 	if posts && !postsForgetParent(x) {
 		noteParent(x, w)
+		noteTrace(x, w)
 	}
 	succeeded(x, w.key)
 	kind, n := boardpb.Kind_KIND_SET, x.Counters()

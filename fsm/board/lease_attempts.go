@@ -62,6 +62,7 @@ func limitsAttempt(o interface {
 func describeAttempt(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	r.FinishOnly = l.GetFinishOnly()
 	r.Retried = l.GetRetried()
+	r.Trace = traceOf(l)
 	if l.GetTimeLimitMs() > 0 {
 		r.TimeLimitInMs = max(1, state.TimeLimitEnd(l)-x.T())
 	}

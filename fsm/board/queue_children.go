@@ -44,16 +44,18 @@ func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 // may be waiting for the item.
 func noteParent(x *state.Txn, w write) {
 	parent := parentOf(x, w)
-	if parent == nil {
-		return
-	}
-	if x.Lease(w.key).GetPostedVersion() != x.Key(w.key).NewestVersion() { // the write has edited the item, and not posted it
+	if parent == nil || !hasJustPosted(x, w.key) {
 		return
 	}
 	poster := cmp.Or(parent.Lineage.GetParentPoster(), Poster(x, parent))
 	child := x.CloneLease(x.Lease(w.key))
 	lineage.Change(child, func(v *boardpb.Lineage) { v.ParentPoster = strings.Clone(poster) })
 	x.PutLease(child)
+}
+
+// hasJustPosted tells whether the newest version of a key has posted its item, and not edited it.
+func hasJustPosted(x *state.Txn, key string) bool {
+	return x.Lease(key).GetPostedVersion() == x.Key(key).NewestVersion()
 }
 
 // parentOf returns the item whose job makes a write, or nil. That is the first item that the write or its command refers to and

@@ -5,6 +5,7 @@ import (
 
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/tracecontext"
 )
 
 // The lineage of an item says which items it comes from (see lineage.go). This file encodes and decodes it, for the item's digest
@@ -178,5 +179,6 @@ func isSoundLineage(v *boardpb.Lineage) bool {
 	isUnsound := func(entry string) bool { return entry == "" || !isPatternOrEmpty(entry) }
 	hasSoundFeeds := len(v.Feeds) <= maxFeeds && v.FeedsDepth <= maxFeedsDepth && !slices.ContainsFunc(v.Feeds, isUnsound)
 	hasSoundTexts := textsFit && hasSoundNames && hasSoundFeeds
-	return hasSoundTexts && v.Withdrawn <= resultWithdrawn
+	hasSoundTrace := (v.TraceParent == "" || tracecontext.IsParent(v.TraceParent)) && tracecontext.IsState(v.TraceState)
+	return hasSoundTexts && hasSoundTrace && v.Withdrawn <= resultWithdrawn
 }

@@ -126,6 +126,7 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 	writesResult := event == onWrite && f.Ref == "kv:"+source.ResultRef
 	if event == onDone || writesResult || sentBack {
 		v.CauseItem, v.CauseGeneration, v.RootPos = strings.Clone(source.Key), source.Generation, lineage.RootPos(source)
+		v.TraceParent, v.TraceState = strings.Clone(source.Lineage.GetTraceParent()), strings.Clone(source.Lineage.GetTraceState())
 		switch {
 		// The result was rejected, or rests on one that no longer stands. So the new items are outdated from the start.
 		case sentBack || lineage.OutdatedBy(source) != "":

@@ -64,6 +64,8 @@ func components(named shapes) object {
 		headerItem:           "The key of the item whose work this is. Send it if the grant had a depth, so that a circle of triggers ends.",
 		headerJob:            "The key of the item whose job sends this. A wait leaves it out of the feeders, its poster may cancel what the job posts, and its view leaves out what it writes.",
 		headerLeanGrants:     "With true, a large grant has value_is_input instead of a value that repeats its input, and the answer begins with renew.",
+		headerTraceParent:    "The W3C trace context that the posted items carry to their jobs. It is no part of their identity.",
+		headerTraceState:     "The second header of W3C Trace Context. Whole members are kept, up to 512 bytes.",
 		headerAgent:          "The agent's name. Its requests share one loop on all nodes.",
 
 		inprocess.KnownMembersHeader: "The version of the list of nodes that you know, or none. If it is out of date, the answer has Raftboard-Members.",
@@ -140,6 +142,9 @@ func (r *route) parameters() []object {
 	}
 	if slices.Contains([]string{"postItems", "getQueue", "listResults", "getResult", "setKey", "appendItem", "runTxn"}, r.id) {
 		list = append(list, reference("parameters", headerJob))
+	}
+	if r.id == "postItems" || r.id == "runTool" {
+		list = append(list, reference("parameters", headerTraceParent), reference("parameters", headerTraceState))
 	}
 	add := func(in string, fields []field) {
 		for _, f := range fields {

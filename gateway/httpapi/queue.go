@@ -103,6 +103,7 @@ type itemsToPost struct {
 }
 
 func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
+	q.adoptTrace()
 	single := !reflect.ValueOf(in.newItem).IsZero()
 	if in.To != nil && in.Value == nil && len(in.Items) == 0 {
 		return nil, badRequest("value", `send {"to":…,"value":…}`, "the item has no value")

@@ -11,7 +11,7 @@ func recordShapes() shapes {
 			merged?:bool theirs?:[string] overlap?:[string] missing?:[string] message? hint? field? offset?:int got?:int limit?:int
 			largest_board? largest_board_bytes?:int
 			oldest_rev?:int incarnation? namespace? retry_after_ms?:int failed_guard?:int failed_op?:int proposed? duplicate_of? warning?
-			has_attachments?:bool depth?:int retried?:Retried time_limit_in_ms?:int finish_only?:bool rule? open?:bool cancelled?:bool locks?:[PathLock] offered?:bool results?:[Result]
+			has_attachments?:bool depth?:int retried?:Retried traceparent? tracestate? time_limit_in_ms?:int finish_only?:bool rule? open?:bool cancelled?:bool locks?:[PathLock] offered?:bool results?:[Result]
 			...Mark ...InputNotes`,
 		"Problem":  "type? title status:int detail? next_step? ...Result text? ref? add_namespace?:Namespace erased?:Erased scrub?:Scrub " + steeredCounts,
 		"Previous": "owner generation:int ended_by loop? reason? reason_line? partial_refs?:[string] input_ref? outdated_refs?:[string] forgotten?:bool partial_omitted?:int ended_at?:time",

@@ -49,6 +49,7 @@ type runToolInput struct {
 }
 
 func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
+	q.adoptTrace()
 	if err := toolset.CheckSize(in.Input); err != nil {
 		return nil, err
 	}

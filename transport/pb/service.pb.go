@@ -275,6 +275,7 @@ func (x *Leader) GetTerm() uint64 {
 type ApplyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Command       *pb.Command            `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
+	Trace         *pb.TraceContext       `protobuf:"bytes,2,opt,name=trace,proto3" json:"trace,omitempty"` // for the items that the command posts; dropped below feature level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -312,6 +313,13 @@ func (*ApplyRequest) Descriptor() ([]byte, []int) {
 func (x *ApplyRequest) GetCommand() *pb.Command {
 	if x != nil {
 		return x.Command
+	}
+	return nil
+}
+
+func (x *ApplyRequest) GetTrace() *pb.TraceContext {
+	if x != nil {
+		return x.Trace
 	}
 	return nil
 }
@@ -14182,9 +14190,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
 	"\tgrpc_addr\x18\x03 \x01(\tR\bgrpcAddr\x12\x12\n" +
-	"\x04term\x18\x04 \x01(\x04R\x04term\"E\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\"}\n" +
 	"\fApplyRequest\x125\n" +
-	"\acommand\x18\x01 \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\"\xb6\x01\n" +
+	"\acommand\x18\x01 \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\x126\n" +
+	"\x05trace\x18\x02 \x01(\v2 .raftboard.board.v1.TraceContextR\x05trace\"\xb6\x01\n" +
 	"\rApplyResponse\x122\n" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
@@ -15583,464 +15592,466 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*NodeStatusRequest)(nil),    // 159: raftboard.v1.NodeStatusRequest
 	(*NodeStatusResponse)(nil),   // 160: raftboard.v1.NodeStatusResponse
 	(*pb.Command)(nil),           // 161: raftboard.board.v1.Command
-	(*pb.Result)(nil),            // 162: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),         // 163: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),         // 164: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),       // 165: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),       // 166: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),            // 167: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),           // 168: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),      // 169: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),        // 170: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),            // 171: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),         // 172: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),         // 173: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),           // 174: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),            // 175: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),           // 176: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),             // 177: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),            // 178: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),        // 179: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),            // 180: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),            // 181: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),          // 182: raftboard.v1.ReviewQuery
-	(*AttachmentsQuery)(nil),     // 183: raftboard.v1.AttachmentsQuery
-	(*StepsQuery)(nil),           // 184: raftboard.v1.StepsQuery
-	(*WaitsQuery)(nil),           // 185: raftboard.v1.WaitsQuery
-	(*TreeQuery)(nil),            // 186: raftboard.v1.TreeQuery
-	(*AdviceQuery)(nil),          // 187: raftboard.v1.AdviceQuery
-	(*ErasureQuery)(nil),         // 188: raftboard.v1.ErasureQuery
-	(*FollowQuery)(nil),          // 189: raftboard.v1.FollowQuery
-	(pb.LeaseState)(0),           // 190: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 191: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 192: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 193: raftboard.board.v1.NamespaceCounts
-	(*pb.Spending)(nil),          // 194: raftboard.board.v1.Spending
-	(*pb.Ended)(nil),             // 195: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 196: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 197: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 198: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 199: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 200: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 201: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 202: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 203: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 204: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 205: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 206: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 207: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 208: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 209: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 210: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 211: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 212: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 213: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 214: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 215: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 216: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 217: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 218: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 219: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 220: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 221: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 222: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 223: raftboard.v1.StepsAnswer
-	(*WaitsAnswer)(nil),          // 224: raftboard.v1.WaitsAnswer
-	(*TreeAnswer)(nil),           // 225: raftboard.v1.TreeAnswer
-	(*ErasureAnswer)(nil),        // 226: raftboard.v1.ErasureAnswer
-	(*FollowAnswer)(nil),         // 227: raftboard.v1.FollowAnswer
-	(*pb.Entry)(nil),             // 228: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 229: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 230: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 231: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 232: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 233: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 234: raftboard.board.v1.Count
-	(*Notice)(nil),               // 235: raftboard.v1.Notice
-	(*StartAdvice)(nil),          // 236: raftboard.v1.StartAdvice
-	(Verdict)(0),                 // 237: raftboard.v1.Verdict
-	(*StuckAdvice)(nil),          // 238: raftboard.v1.StuckAdvice
-	(*pb.Wording)(nil),           // 239: raftboard.board.v1.Wording
-	(*pb.Attachment)(nil),        // 240: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 241: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 242: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 243: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 244: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 245: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 246: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),             // 247: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 248: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 249: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 250: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 251: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 252: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 253: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 254: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 255: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 256: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 257: raftboard.v1.AttachmentStoreState
-	(*ScrubState)(nil),           // 258: raftboard.v1.ScrubState
-	(*pb.Node)(nil),              // 259: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 260: raftboard.board.v1.Actor
+	(*pb.TraceContext)(nil),      // 162: raftboard.board.v1.TraceContext
+	(*pb.Result)(nil),            // 163: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 164: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 165: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 166: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 167: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 168: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 169: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 170: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 171: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 172: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 173: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 174: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 175: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 176: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 177: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 178: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 179: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 180: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 181: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 182: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 183: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 184: raftboard.v1.AttachmentsQuery
+	(*StepsQuery)(nil),           // 185: raftboard.v1.StepsQuery
+	(*WaitsQuery)(nil),           // 186: raftboard.v1.WaitsQuery
+	(*TreeQuery)(nil),            // 187: raftboard.v1.TreeQuery
+	(*AdviceQuery)(nil),          // 188: raftboard.v1.AdviceQuery
+	(*ErasureQuery)(nil),         // 189: raftboard.v1.ErasureQuery
+	(*FollowQuery)(nil),          // 190: raftboard.v1.FollowQuery
+	(pb.LeaseState)(0),           // 191: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 192: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 193: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 194: raftboard.board.v1.NamespaceCounts
+	(*pb.Spending)(nil),          // 195: raftboard.board.v1.Spending
+	(*pb.Ended)(nil),             // 196: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 197: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 198: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 199: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 200: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 201: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 202: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 203: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 204: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 205: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 206: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 207: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 208: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 209: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 210: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 211: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 212: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 213: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 214: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 215: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 216: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 217: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 218: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 219: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 220: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 221: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 222: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 223: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 224: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 225: raftboard.v1.WaitsAnswer
+	(*TreeAnswer)(nil),           // 226: raftboard.v1.TreeAnswer
+	(*ErasureAnswer)(nil),        // 227: raftboard.v1.ErasureAnswer
+	(*FollowAnswer)(nil),         // 228: raftboard.v1.FollowAnswer
+	(*pb.Entry)(nil),             // 229: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 230: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 231: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 232: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 233: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 234: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 235: raftboard.board.v1.Count
+	(*Notice)(nil),               // 236: raftboard.v1.Notice
+	(*StartAdvice)(nil),          // 237: raftboard.v1.StartAdvice
+	(Verdict)(0),                 // 238: raftboard.v1.Verdict
+	(*StuckAdvice)(nil),          // 239: raftboard.v1.StuckAdvice
+	(*pb.Wording)(nil),           // 240: raftboard.board.v1.Wording
+	(*pb.Attachment)(nil),        // 241: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 242: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 243: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 244: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 245: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 246: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 247: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),             // 248: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 249: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 250: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 251: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 252: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 253: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 254: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 255: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 256: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 257: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 258: raftboard.v1.AttachmentStoreState
+	(*ScrubState)(nil),           // 259: raftboard.v1.ScrubState
+	(*pb.Node)(nil),              // 260: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 261: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	161, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	162, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
-	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
-	7,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
-	8,   // 5: raftboard.v1.ReadRequest.history:type_name -> raftboard.v1.HistoryQuery
-	9,   // 6: raftboard.v1.ReadRequest.list:type_name -> raftboard.v1.ListQuery
-	10,  // 7: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
-	11,  // 8: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
-	12,  // 9: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
-	44,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
-	45,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
-	46,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
-	53,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
-	47,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
-	48,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
-	49,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
-	52,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
-	51,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
-	50,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
-	13,  // 20: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
-	20,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
-	21,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
-	54,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
-	57,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
-	55,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
-	56,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
-	60,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
-	58,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	163, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	164, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	165, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	166, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	167, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	168, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	169, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	170, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	171, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	172, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
-	42,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	173, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
-	15,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
-	18,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
-	22,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
-	23,  // 44: raftboard.v1.ReadRequest.graph:type_name -> raftboard.v1.GraphQuery
-	24,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
-	25,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
-	26,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	174, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	175, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	176, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	177, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	178, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
-	179, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
-	180, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
-	181, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	182, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	183, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	184, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
-	185, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
-	186, // 60: raftboard.v1.ReadRequest.tree:type_name -> raftboard.v1.TreeQuery
-	187, // 61: raftboard.v1.ReadRequest.advice:type_name -> raftboard.v1.AdviceQuery
-	188, // 62: raftboard.v1.ReadRequest.erasure:type_name -> raftboard.v1.ErasureQuery
-	189, // 63: raftboard.v1.ReadRequest.follow:type_name -> raftboard.v1.FollowQuery
-	190, // 64: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	191, // 65: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	14,  // 66: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
-	17,  // 67: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	192, // 68: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	193, // 69: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	194, // 70: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
-	195, // 71: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	28,  // 72: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	68,  // 73: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	29,  // 74: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	29,  // 75: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	29,  // 76: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	29,  // 77: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	196, // 78: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	31,  // 79: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	33,  // 80: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	34,  // 81: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	197, // 82: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	193, // 83: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	37,  // 84: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	198, // 85: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
-	36,  // 86: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
-	29,  // 87: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	199, // 88: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	39,  // 89: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	41,  // 90: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	200, // 91: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	201, // 92: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	162, // 93: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 94: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	195, // 95: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	62,  // 96: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	63,  // 97: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	65,  // 98: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	66,  // 99: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	67,  // 100: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	77,  // 101: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	78,  // 102: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	79,  // 103: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	85,  // 104: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	100, // 105: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	87,  // 106: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	89,  // 107: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	88,  // 108: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	96,  // 109: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	97,  // 110: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	84,  // 111: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	69,  // 112: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	74,  // 113: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 114: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	91,  // 115: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	94,  // 116: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	92,  // 117: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	93,  // 118: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	95,  // 119: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	59,  // 120: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	202, // 121: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	203, // 122: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	204, // 123: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	205, // 124: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	206, // 125: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	207, // 126: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	208, // 127: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	209, // 128: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	210, // 129: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	211, // 130: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	43,  // 131: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	212, // 132: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 133: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 134: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 135: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 136: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 137: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	38,  // 138: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	40,  // 139: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	213, // 140: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	214, // 141: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	215, // 142: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	216, // 143: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	217, // 144: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	218, // 145: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	219, // 146: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	220, // 147: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	221, // 148: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	222, // 149: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	223, // 150: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	224, // 151: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
-	225, // 152: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
-	70,  // 153: raftboard.v1.ReadResponse.advice:type_name -> raftboard.v1.AdviceAnswer
-	226, // 154: raftboard.v1.ReadResponse.erasure:type_name -> raftboard.v1.ErasureAnswer
-	227, // 155: raftboard.v1.ReadResponse.follow:type_name -> raftboard.v1.FollowAnswer
-	228, // 156: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	229, // 157: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	230, // 158: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	196, // 159: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	231, // 160: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	228, // 161: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	196, // 162: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	64,  // 163: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	228, // 164: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	229, // 165: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	196, // 166: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	68,  // 167: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	229, // 168: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	197, // 169: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	232, // 170: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	233, // 171: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	193, // 172: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	229, // 173: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 174: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	234, // 175: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	73,  // 176: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	72,  // 177: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	71,  // 178: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
-	235, // 179: raftboard.v1.AdviceAnswer.notices:type_name -> raftboard.v1.Notice
-	236, // 180: raftboard.v1.AdviceAnswer.start:type_name -> raftboard.v1.StartAdvice
-	237, // 181: raftboard.v1.AdviceAnswer.verdict:type_name -> raftboard.v1.Verdict
-	69,  // 182: raftboard.v1.AdviceAnswer.queue:type_name -> raftboard.v1.QueueAnswer
-	238, // 183: raftboard.v1.AdviceAnswer.stuck:type_name -> raftboard.v1.StuckAdvice
-	239, // 184: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
-	76,  // 185: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	75,  // 186: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	76,  // 187: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
-	196, // 188: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	196, // 189: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	197, // 190: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	233, // 191: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	240, // 192: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	240, // 193: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	241, // 194: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	234, // 195: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	239, // 196: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
-	242, // 197: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	243, // 198: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	193, // 199: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	244, // 200: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	80,  // 201: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	245, // 202: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	193, // 203: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	242, // 204: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	246, // 205: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	82,  // 206: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	81,  // 207: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	239, // 208: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	230, // 209: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	247, // 210: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 211: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	228, // 212: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	228, // 213: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	196, // 214: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	196, // 215: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	83,  // 216: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	86,  // 217: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	248, // 218: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	196, // 219: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	228, // 220: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	196, // 221: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	90,  // 222: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	99,  // 223: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	228, // 224: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	249, // 225: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	250, // 226: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	251, // 227: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	252, // 228: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	91,  // 229: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	253, // 230: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	99,  // 231: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	98,  // 232: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	232, // 233: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	234, // 234: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	233, // 235: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	239, // 236: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	254, // 237: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	255, // 238: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	229, // 239: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 240: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 241: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	102, // 242: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	101, // 243: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 244: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	61,  // 245: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	104, // 246: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	103, // 247: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	143, // 248: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 249: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	191, // 250: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	109, // 251: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	228, // 252: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	110, // 253: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	111, // 254: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	113, // 255: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	162, // 256: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	196, // 257: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	143, // 258: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	105, // 259: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	106, // 260: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	112, // 261: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	242, // 262: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	228, // 263: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	196, // 264: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	116, // 265: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	117, // 266: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	118, // 267: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	256, // 268: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	248, // 269: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	123, // 270: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 271: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	86,  // 272: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	121, // 273: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 274: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 275: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	125, // 276: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	124, // 277: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	257, // 278: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	258, // 279: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
-	123, // 280: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 281: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	121, // 282: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 283: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 284: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	259, // 285: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	260, // 286: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	259, // 287: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 288: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	259, // 289: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 290: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	259, // 291: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	144, // 292: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	259, // 293: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	259, // 294: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 295: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	259, // 296: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	161, // 297: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	151, // 298: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	162, // 299: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 300: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	152, // 301: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	162, // 302: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	123, // 303: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	101, // 304: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 305: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 306: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	105, // 307: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	107, // 308: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	114, // 309: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	119, // 310: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	126, // 311: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	128, // 312: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	130, // 313: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	132, // 314: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	134, // 315: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	136, // 316: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	138, // 317: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	140, // 318: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	142, // 319: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	145, // 320: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	147, // 321: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	149, // 322: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	151, // 323: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	153, // 324: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	155, // 325: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	159, // 326: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	157, // 327: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	103, // 328: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 329: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	61,  // 330: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	106, // 331: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	108, // 332: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	115, // 333: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	120, // 334: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	127, // 335: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	129, // 336: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	131, // 337: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	133, // 338: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	135, // 339: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	137, // 340: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	139, // 341: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	141, // 342: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	143, // 343: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	146, // 344: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	148, // 345: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	150, // 346: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	152, // 347: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	154, // 348: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	156, // 349: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	160, // 350: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	158, // 351: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	328, // [328:352] is the sub-list for method output_type
-	304, // [304:328] is the sub-list for method input_type
-	304, // [304:304] is the sub-list for extension type_name
-	304, // [304:304] is the sub-list for extension extendee
-	0,   // [0:304] is the sub-list for field type_name
+	162, // 1: raftboard.v1.ApplyRequest.trace:type_name -> raftboard.board.v1.TraceContext
+	163, // 2: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 3: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
+	0,   // 4: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
+	7,   // 5: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
+	8,   // 6: raftboard.v1.ReadRequest.history:type_name -> raftboard.v1.HistoryQuery
+	9,   // 7: raftboard.v1.ReadRequest.list:type_name -> raftboard.v1.ListQuery
+	10,  // 8: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
+	11,  // 9: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
+	12,  // 10: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
+	44,  // 11: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
+	45,  // 12: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
+	46,  // 13: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
+	53,  // 14: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
+	47,  // 15: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
+	48,  // 16: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
+	49,  // 17: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
+	52,  // 18: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
+	51,  // 19: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
+	50,  // 20: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
+	13,  // 21: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
+	20,  // 22: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
+	21,  // 23: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
+	54,  // 24: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
+	57,  // 25: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
+	55,  // 26: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
+	56,  // 27: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
+	60,  // 28: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
+	58,  // 29: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
+	164, // 30: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	165, // 31: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	166, // 32: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	167, // 33: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	168, // 34: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	169, // 35: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	170, // 36: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	171, // 37: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	172, // 38: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	173, // 39: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	42,  // 40: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
+	174, // 41: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	15,  // 42: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
+	18,  // 43: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
+	22,  // 44: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
+	23,  // 45: raftboard.v1.ReadRequest.graph:type_name -> raftboard.v1.GraphQuery
+	24,  // 46: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
+	25,  // 47: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
+	26,  // 48: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
+	175, // 49: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	176, // 50: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	177, // 51: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	178, // 52: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	179, // 53: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	180, // 54: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	181, // 55: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
+	182, // 56: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
+	183, // 57: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	184, // 58: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	185, // 59: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
+	186, // 60: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
+	187, // 61: raftboard.v1.ReadRequest.tree:type_name -> raftboard.v1.TreeQuery
+	188, // 62: raftboard.v1.ReadRequest.advice:type_name -> raftboard.v1.AdviceQuery
+	189, // 63: raftboard.v1.ReadRequest.erasure:type_name -> raftboard.v1.ErasureQuery
+	190, // 64: raftboard.v1.ReadRequest.follow:type_name -> raftboard.v1.FollowQuery
+	191, // 65: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	192, // 66: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	14,  // 67: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
+	17,  // 68: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	193, // 69: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	194, // 70: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	195, // 71: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
+	196, // 72: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	28,  // 73: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	68,  // 74: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	29,  // 75: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	29,  // 76: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	29,  // 77: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	29,  // 78: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	197, // 79: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	31,  // 80: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	33,  // 81: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	34,  // 82: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	198, // 83: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	194, // 84: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	37,  // 85: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	199, // 86: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	36,  // 87: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
+	29,  // 88: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	200, // 89: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	39,  // 90: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	41,  // 91: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	201, // 92: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	202, // 93: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	163, // 94: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 95: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	196, // 96: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	62,  // 97: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	63,  // 98: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	65,  // 99: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	66,  // 100: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	67,  // 101: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	77,  // 102: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	78,  // 103: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	79,  // 104: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	85,  // 105: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	100, // 106: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	87,  // 107: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	89,  // 108: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	88,  // 109: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	96,  // 110: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	97,  // 111: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	84,  // 112: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	69,  // 113: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	74,  // 114: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 115: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	91,  // 116: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	94,  // 117: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	92,  // 118: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	93,  // 119: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	95,  // 120: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	59,  // 121: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	203, // 122: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	204, // 123: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	205, // 124: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	206, // 125: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	207, // 126: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	208, // 127: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	209, // 128: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	210, // 129: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	211, // 130: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	212, // 131: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	43,  // 132: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	213, // 133: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 134: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 135: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 136: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 137: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 138: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	38,  // 139: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	40,  // 140: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	214, // 141: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	215, // 142: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	216, // 143: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	217, // 144: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	218, // 145: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	219, // 146: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	220, // 147: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	221, // 148: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	222, // 149: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	223, // 150: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	224, // 151: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	225, // 152: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	226, // 153: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
+	70,  // 154: raftboard.v1.ReadResponse.advice:type_name -> raftboard.v1.AdviceAnswer
+	227, // 155: raftboard.v1.ReadResponse.erasure:type_name -> raftboard.v1.ErasureAnswer
+	228, // 156: raftboard.v1.ReadResponse.follow:type_name -> raftboard.v1.FollowAnswer
+	229, // 157: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	230, // 158: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	231, // 159: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	197, // 160: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	232, // 161: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	229, // 162: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	197, // 163: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	64,  // 164: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	229, // 165: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	230, // 166: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	197, // 167: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	68,  // 168: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	230, // 169: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	198, // 170: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	233, // 171: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	234, // 172: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	194, // 173: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	230, // 174: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 175: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	235, // 176: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	73,  // 177: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	72,  // 178: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	71,  // 179: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
+	236, // 180: raftboard.v1.AdviceAnswer.notices:type_name -> raftboard.v1.Notice
+	237, // 181: raftboard.v1.AdviceAnswer.start:type_name -> raftboard.v1.StartAdvice
+	238, // 182: raftboard.v1.AdviceAnswer.verdict:type_name -> raftboard.v1.Verdict
+	69,  // 183: raftboard.v1.AdviceAnswer.queue:type_name -> raftboard.v1.QueueAnswer
+	239, // 184: raftboard.v1.AdviceAnswer.stuck:type_name -> raftboard.v1.StuckAdvice
+	240, // 185: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
+	76,  // 186: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	75,  // 187: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	76,  // 188: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
+	197, // 189: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	197, // 190: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	198, // 191: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	234, // 192: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	241, // 193: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	241, // 194: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	242, // 195: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	235, // 196: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	240, // 197: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
+	243, // 198: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	244, // 199: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	194, // 200: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	245, // 201: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	80,  // 202: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	246, // 203: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	194, // 204: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	243, // 205: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	247, // 206: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	82,  // 207: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	81,  // 208: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	240, // 209: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	231, // 210: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	248, // 211: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 212: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	229, // 213: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	229, // 214: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	197, // 215: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	197, // 216: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	83,  // 217: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	86,  // 218: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	249, // 219: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	197, // 220: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	229, // 221: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	197, // 222: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	90,  // 223: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	99,  // 224: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	229, // 225: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	250, // 226: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	251, // 227: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	252, // 228: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	253, // 229: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	91,  // 230: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	254, // 231: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	99,  // 232: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	98,  // 233: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	233, // 234: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	235, // 235: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	234, // 236: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	240, // 237: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	255, // 238: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	256, // 239: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	230, // 240: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 241: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 242: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	102, // 243: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	101, // 244: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 245: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	61,  // 246: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	104, // 247: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	103, // 248: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	143, // 249: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 250: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	192, // 251: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	109, // 252: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	229, // 253: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	110, // 254: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	111, // 255: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	113, // 256: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	163, // 257: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	197, // 258: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	143, // 259: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	105, // 260: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	106, // 261: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	112, // 262: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	243, // 263: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	229, // 264: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	197, // 265: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	116, // 266: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	117, // 267: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	118, // 268: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	257, // 269: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	249, // 270: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	123, // 271: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 272: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	86,  // 273: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	121, // 274: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 275: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 276: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	125, // 277: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	124, // 278: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	258, // 279: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	259, // 280: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
+	123, // 281: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 282: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	121, // 283: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 284: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 285: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	260, // 286: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	261, // 287: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	260, // 288: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 289: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	260, // 290: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 291: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	260, // 292: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	144, // 293: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	260, // 294: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	260, // 295: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 296: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	260, // 297: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	161, // 298: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	151, // 299: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	163, // 300: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 301: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	152, // 302: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	163, // 303: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	123, // 304: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	101, // 305: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 306: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 307: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	105, // 308: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	107, // 309: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	114, // 310: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	119, // 311: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	126, // 312: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	128, // 313: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	130, // 314: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	132, // 315: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	134, // 316: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	136, // 317: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	138, // 318: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	140, // 319: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	142, // 320: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	145, // 321: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	147, // 322: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	149, // 323: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	151, // 324: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	153, // 325: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	155, // 326: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	159, // 327: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	157, // 328: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	103, // 329: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 330: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	61,  // 331: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	106, // 332: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	108, // 333: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	115, // 334: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	120, // 335: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	127, // 336: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	129, // 337: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	131, // 338: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	133, // 339: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	135, // 340: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	137, // 341: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	139, // 342: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	141, // 343: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	143, // 344: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	146, // 345: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	148, // 346: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	150, // 347: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	152, // 348: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	154, // 349: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	156, // 350: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	160, // 351: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	158, // 352: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	329, // [329:353] is the sub-list for method output_type
+	305, // [305:329] is the sub-list for method input_type
+	305, // [305:305] is the sub-list for extension type_name
+	305, // [305:305] is the sub-list for extension extendee
+	0,   // [0:305] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }

@@ -1310,6 +1310,8 @@ export type Problem = {
   text?: string;
   theirs?: string[];
   time_limit_in_ms?: number;
+  traceparent?: string;
+  tracestate?: string;
   ttl_ms?: number;
   type?: string;
   value?: unknown;
@@ -1466,6 +1468,8 @@ export type Result = {
   text?: string;
   theirs?: string[];
   time_limit_in_ms?: number;
+  traceparent?: string;
+  tracestate?: string;
   ttl_ms?: number;
   value?: unknown;
   value_gone?: boolean;
@@ -2147,6 +2151,8 @@ export interface Answers {
     text?: string;
     theirs?: string[];
     time_limit_in_ms?: number;
+    traceparent?: string;
+    tracestate?: string;
     ttl_ms?: number;
     value?: unknown;
     value_gone?: boolean;
@@ -2503,6 +2509,8 @@ export interface Answers {
     text?: string;
     theirs?: string[];
     time_limit_in_ms?: number;
+    traceparent?: string;
+    tracestate?: string;
     ttl_ms?: number;
     unlisted?: number;
     value?: unknown;
@@ -3145,6 +3153,8 @@ export interface Answers {
     text?: string;
     theirs?: string[];
     time_limit_in_ms?: number;
+    traceparent?: string;
+    tracestate?: string;
     ttl_ms?: number;
     value?: unknown;
     value_gone?: boolean;

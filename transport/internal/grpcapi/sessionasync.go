@@ -59,7 +59,7 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 			started = true // the caller has its answer, so no goroutine may run the command again
 		}
 	}()
-	refused := service.CheckFromClient(cmd)
+	refused := cmp.Or(s.AdoptTrace(request.GetApply()), service.CheckFromClient(cmd))
 	if refused == nil {
 		cmd.Actor = c.actor
 		if c.knowsAttachments && service.MayClaim(cmd) {

@@ -77,6 +77,9 @@ const WaitForLeader = 100 * time.Millisecond
 // command, and never longer than the context. A command that may wait on the board (WaitOf) or run as a job (applyJob) can take
 // all of the context's time.
 func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
+	if refused := s.AdoptTrace(request); refused != nil {
+		return s.Applied(refused, nil)
+	}
 	c := request.GetCommand()
 	dropOverlappedDefaults(c)
 	if MayClaim(c) && query.KnowsAttachments(ctx) {

@@ -95,6 +95,7 @@ printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-
 date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 		Args: cobra.MaximumNArgs(2),
 		Run: func(ctx context.Context, args []string) error {
+			ctx = client.WithTrace(ctx, client.Trace{Parent: cli.Getenv("TRACEPARENT"), State: cli.Getenv("TRACESTATE")})
 			if err := order.Check(); err != nil {
 				return err
 			}
