@@ -37,6 +37,7 @@ import type { Call } from "./session.js";
 import { Steps } from "./steps.js";
 import type { Sync } from "./sync.js";
 import { now, pause } from "./time.js";
+import type { RunTrace } from "./traces.js";
 import type { Answer, Attachment, Job, WorkSummary } from "./types.js";
 import { AWAIT_THE_CALL, excuse, PendingSteps } from "./unawaited.js";
 import { hasFiles, uploadOutputs } from "./uploads.js";
@@ -144,12 +145,13 @@ export class Attempt {
   constructor(
     readonly lease: JobLease,
     private readonly journal: Journal,
+    readonly trace: RunTrace,
     readonly slot: Slot,
     private readonly options: WorkerOptions,
     private readonly boardOf: BoardOf,
     readonly batch?: Batch,
   ) {
-    this.#steps = new Steps(lease, journal, (reason) => this.#interrupt(reason));
+    this.#steps = new Steps(lease, journal, trace, (reason) => this.#interrupt(reason));
     this.waits = new Waits({
       lease,
       journal,
@@ -470,6 +472,7 @@ export class Attempt {
     const { lease } = this;
     const setback = this.#describeSetback(error);
     this.#logSetback(setback);
+    this.trace.fail(setback.cause);
     // The board's answer to a failure says when the item is tried again. If that answer is due at once, the warning waits to include it.
     const isWarningDeferred = this.#failsAtOnce(error);
     if (!isWarningDeferred) this.#warnOfSetback(setback);
@@ -629,6 +632,7 @@ export class Attempt {
     const mayStillRun = this.#steps.running || this.#interruption;
     if (mayStillRun) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
     this.journal.close();
+    this.trace.end();
     forgetCalls(grant.lease);
     if (this.#hasHandedOn) await forgetSharedCalls(grant.lease).catch(warn);
     for (const directory of [this.#inputDir, this.#outputDir]) {

@@ -26,7 +26,9 @@ import { readResults } from "./queue.js";
 import { awaitResult, deadlineAfter } from "./result.js";
 import { type Call, randomName, Session } from "./session.js";
 import { cancel, retry } from "./steering.js";
+import type { Trace } from "./telemetry.js";
 import { backoff, pause } from "./time.js";
+import { activeTrace, inheritedTrace, postInNewTrace } from "./traces.js";
 import type * as api from "./types.js";
 import { warnOfUnknownWords } from "./unknown-members.js";
 import { uploadPaths } from "./uploads.js";
@@ -149,9 +151,10 @@ export class Board {
     if (path.includes("?")) throw new TypeError("give the parameters as { query: { name: value } }, not in the path");
     const waits = path === "wait" || options.query?.after_rev !== undefined;
     const waitMs = Number(options.query?.wait_ms ?? (options.body as api.Answer)?.wait_ms ?? (waits ? LONGEST_WAIT_MS : 0));
-    return this.#send<T>(method.toUpperCase(), path, { ...options, waitMs, isAnyRoute: true }).catch((error) =>
-      rethrowWithMethod(error, path),
-    );
+    const namesTrace = Object.keys(options.headers ?? {}).some((name) => name.toLowerCase() === "traceparent");
+    const headers = { ...(path === "items" && !namesTrace ? this.#trace() : undefined), ...options.headers };
+    const call = { ...options, headers, waitMs, isAnyRoute: true };
+    return this.#send<T>(method.toUpperCase(), path, call).catch((error) => rethrowWithMethod(error, path));
   }
 
   /** Reads a key, or "KEY@VERSION". A missing or deleted key gives undefined. */
@@ -434,7 +437,24 @@ export class Board {
     const { lease } = poster;
     const body = { ...members, ...childMembers(child, poster) };
     refuseLostGetters(key, value);
-    return this.#sendPost<api.Posted>({ body, query: { lease }, signal, idempotencyKey }, lease, options.name).catch(rethrowWithOptions);
+    const call = { body, query: { lease }, signal, idempotencyKey };
+    return this.#traced(key, lease, (headers) => this.#sendPost<api.Posted>({ ...call, headers }, lease, options.name)).catch(
+      rethrowWithOptions,
+    );
+  }
+
+  /** Gives a post the headers of its trace. */
+  #traced<T>(target: string, lease: string | undefined, send: (headers?: Trace) => Promise<T>): Promise<T> {
+    const trace = this.#trace(attemptOf(lease));
+    return trace ? send(trace) : postInNewTrace(target, send);
+  }
+
+  /** The trace of the caller. The context of a batch names only its first job, whose trace is not that of the others. */
+  #trace(known = this.#bound): Trace | undefined {
+    if (known) return known.trace.ofPost();
+    const guessed = currentAttempt.getStore();
+    if (guessed) return activeTrace() ?? (guessed.batch ? undefined : guessed.trace.ofPost());
+    return activeTrace() ?? (this.#hasInheritedJob ? inheritedTrace() : undefined);
   }
 
   #sendPost<T>(call: Call, lease?: string, name?: string): Promise<T> {
@@ -446,7 +466,8 @@ export class Board {
     checkText(key, 'postSignal("claims/paid", value)');
     refuseUnknownOptions("postSignal", options);
     refuseLostGetters(key, value);
-    return this.#betweenWaits({}, () => this.#sendPost({ body: { key, value, signal: true }, signal: options.signal }));
+    const call = { body: { key, value, signal: true }, signal: options.signal };
+    return this.#betweenWaits({}, () => this.#traced(key, undefined, (headers) => this.#sendPost({ ...call, headers })));
   }
 
   /** Posts an item under a new key in the queue, and returns that key. A job that runs again gets the same key, and posts nothing. */
@@ -466,7 +487,8 @@ export class Board {
     refuseLostGetters(queue, value);
     try {
       const body = { ...item, ...more, call, ...childMembers(child, poster) };
-      return await this.#sendPost({ body, query: { lease }, signal, idempotencyKey }, lease, options.name);
+      const request = { body, query: { lease }, signal, idempotencyKey };
+      return await this.#traced(`${queue}/*`, lease, (headers) => this.#sendPost<api.Answer>({ ...request, headers }, lease, options.name));
     } catch (error) {
       const keyToRepeat = hasCode(error, "unavailable") && error.details.idempotency_key;
       if (call && keyToRepeat) this.#callsInDoubt.set(keyToRepeat, call);
@@ -562,7 +584,10 @@ export class Board {
     for (const item of list) refuseUnknownOptions("an item of postAll", item);
     const bodies = batches(list).map((body): api.Answer => ({ ...body, ...childMembers(child, poster) }));
     for (const { key, value } of list) refuseLostGetters(key, value);
-    return postList((body) => this.#sendPost({ body, query: { lease }, signal }), list, bodies, waitMs, signal);
+    const queue = String(list[0]?.key ?? "").replace(/[^/]*$/, "*");
+    return this.#traced(queue, lease, (headers) =>
+      postList((body) => this.#sendPost({ body, query: { lease }, headers, signal }), list, bodies, waitMs, signal),
+    );
   }
 
   /**
@@ -820,7 +845,8 @@ export class Board {
     const waits = this.#waits(attempt);
     if (waits?.ending) return waits.refuse();
     if (!this.#namedAgent && !attempt) this.#ownAgent ??= `typescript-${randomName()}`;
-    const headers = { ...this.#origin(attempt), "raftboard-agent": this.#namedAgent ?? attempt?.actAsAgent() ?? this.#ownAgent ?? "" };
+    const agent = this.#namedAgent ?? attempt?.actAsAgent() ?? this.#ownAgent ?? "";
+    const headers = { ...this.#origin(attempt), ...this.#trace(), "raftboard-agent": agent };
     const path = `tools/${name}`;
     const ofJob = !this.#namedAgent && attempt;
     const send = async (query?: Call["query"]): Promise<string> => {

@@ -17,7 +17,7 @@ const runningSteps = new WeakMap<Lease, Set<Step>>();
 
 /** Runs a job. It begins outside any step, even if its worker was started inside one. */
 export function inAttempt<Job>(attempt: Attempt, fn: (job: Job) => unknown, job: Job): unknown {
-  return currentStep.run(undefined, () => currentAttempt.run(attempt, fn, job));
+  return attempt.trace.enter(() => currentStep.run(undefined, () => currentAttempt.run(attempt, fn, job)));
 }
 
 /** Runs the function of a step. */

@@ -10,6 +10,7 @@ import { encoding } from "./json.js";
 import { KeptStep, type StepValue } from "./kept-step.js";
 import type { JobLease } from "./lease.js";
 import { now } from "./time.js";
+import type { RunTrace } from "./traces.js";
 import type { Answer } from "./types.js";
 
 const MAX_NAME_BYTES = 256;
@@ -68,6 +69,7 @@ export class Steps {
   constructor(
     private readonly lease: JobLease,
     private readonly journal: Journal,
+    private readonly trace: RunTrace,
     private readonly park: (reason: Permanent) => void,
   ) {
     this.#granted = stepsOf(lease.grant);
@@ -167,7 +169,11 @@ export class Steps {
     return result;
   }
 
-  async #compute(name: string, use: Use, fn: () => unknown): Promise<StepResult> {
+  #compute(name: string, use: Use, fn: () => unknown): Promise<StepResult> {
+    return this.trace.step(name, () => this.#runAndStore(name, use, fn));
+  }
+
+  async #runAndStore(name: string, use: Use, fn: () => unknown): Promise<StepResult> {
     const result = (await fn()) ?? null;
     if (this.#stopped) throw this.lease.job.signal.reason;
     let capture: Capture | undefined;

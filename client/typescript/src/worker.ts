@@ -13,6 +13,7 @@ import type { Call, Session } from "./session.js";
 import { noteWorkerEnd, noteWorkerStart, type Stoppable } from "./signals.js";
 import { Sync } from "./sync.js";
 import { backoff, pause } from "./time.js";
+import { RunTrace } from "./traces.js";
 import type { Answer, Job, WorkSummary } from "./types.js";
 import { checkTask, checkWorkOptions, type WorkerOptions } from "./worker-options.js";
 
@@ -187,7 +188,8 @@ export class Worker implements Stoppable {
     const waitsForRoom = !this.options.untilEmpty;
     const lease = new JobLease(this.#sync, grant, this.#draining, waitsForRoom, () => keeper.renewedAt(slot.loop));
     keeper.expect(grant.ttl_ms);
-    return new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, this.options, this.boardOf, batch);
+    const journal = new Journal(grant.lease, this.#reporter);
+    return new Attempt(lease, journal, new RunTrace(this.pattern, grant), slot, this.options, this.boardOf, batch);
   }
 
   async #run(attempt: Attempt, askedAt: number, fn: (job: Job<never>) => unknown, claimsNext: () => boolean): Promise<void> {
