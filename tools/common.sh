@@ -31,7 +31,7 @@ packaged_tool() {
 # python_tools puts Python, its checkers, the libraries that we test against, and Node on PATH.
 python_tools() {
   conda_tools python python=3.11.17 pip=26.2.1 pytest=9.1.1 ruff=0.16.9 mypy=2.3.0 \
-    langgraph=1.1.3 langgraph-checkpoint=4.0.1 mcp=1.28.1 nodejs=26.10.0
+    langgraph=1.1.3 langgraph-checkpoint=4.0.1 mcp=1.28.1 nodejs=26.10.0 opentelemetry-api=1.44.0 opentelemetry-sdk=1.44.0
 }
 
 # free_threaded_python puts Python without the GIL first on PATH, with pip and pytest. conda-forge has no LangGraph for it.

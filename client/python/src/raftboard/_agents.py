@@ -140,14 +140,17 @@ class AgentCalls(SearchCalls):
         wait = LONGEST_TOOL_WAIT if waits else self._search_wait if searches else 0
         request = Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait)
         client = posting_as(self, lease)
-        if name != "bb_post" or not arguments.get("to"):
+        if name != "bb_post":
             return await client._observe(request, lease or None)
-        job = job_of_post(client)
-        async with between_waits(client):
-            if job.handle:
-                call, during = identify(self._session, job, {"input": dict(arguments)})
-                request = replace(request, query={"lease": job.handle, "call": call, "during": during})
-            return await client._observe(request, lease or None)
+        with client._tracing_post(str(arguments.get("to") or "**")):
+            if not arguments.get("to"):
+                return await client._observe(request, lease or None)
+            job = job_of_post(client)
+            async with between_waits(client):
+                if job.handle:
+                    call, during = identify(self._session, job, {"input": dict(arguments)})
+                    request = replace(request, query={"lease": job.handle, "call": call, "during": during})
+                return await client._observe(request, lease or None)
 
     async def _send_as_agent(self, request: Request, lease: ItemGrant | None = None) -> Object:
         """Send a request as the agent of the caller's job if that has one, and otherwise as the client's agent."""

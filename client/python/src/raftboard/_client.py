@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import AsyncIterator, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from typing import Self
 
@@ -11,10 +12,11 @@ from ._disk import Attach, Hidden
 from ._engine import Coro, Engine, Runner, T, engine
 from ._errors import Refused, checked, for_caller
 from ._guesses import Guiding
-from ._job_context import Job
+from ._job_context import Job, current_hold
 from ._records import Object, Result
 from ._request import Request
 from ._session import Session
+from ._spans import NO_CONTEXT, inherited_context, traced_post
 from ._transfer import Progress, Transfer, references
 
 
@@ -121,6 +123,12 @@ class Client(Guiding):
             return await self._run(sending)
         with self._job.as_origin():
             return await self._run(sending)
+
+    def _tracing_post(self, name: str) -> AbstractContextManager[None]:
+        if self._job and self._job.hold:
+            return traced_post(name, self._job.hold.trace, NO_CONTEXT)
+        hold = current_hold(self._config.board, self._session.incarnation)
+        return traced_post(name, NO_CONTEXT, hold.trace if hold else inherited_context())
 
     async def _write(self, request: Request, hint: str = "") -> Result:
         return self._checked(await self._send(request), hint)

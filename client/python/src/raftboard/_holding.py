@@ -37,6 +37,7 @@ from ._latch import Latch
 from ._records import Object, decode, encode, given, millis
 from ._request import Request, post
 from ._session import MAX_BODY_BYTES, Session
+from ._spans import context_in
 from ._step_ledger import StepLedger, WaitGate
 from ._sync import Sync
 from ._workspace import Workspace, remove_lease_dir
@@ -65,6 +66,7 @@ def failure_reason(hold: "Hold", cause: str | BaseException) -> str:
 def failure_request(
     hold: "Hold", cause: str | BaseException, retry_after: float | None, park: bool, kind: str | None
 ) -> Request:
+    hold.error_type = "" if isinstance(cause, str) else type(cause).__name__
     board_chooses_pause = hold.sync or hold.board_retries
     if retry_after is None and not (park or board_chooses_pause):
         retry_after = retry_delay(hold.grant)
@@ -143,6 +145,8 @@ class Hold:
         self.additions: BoardAdditions | None = None  # Only a lease that came from another process has them.
         self.budgeted_names: frozenset[str] | None = None  # The counts that have a budget, once the board was asked.
         self.parsed_input: tuple[object] | None = None  # In a tuple, because an input may be None.
+        self.trace = context_in(grant)  # That of its run, if this is a span, and otherwise that of its item.
+        self.error_type = ""  # The class of the exception with which the attempt has failed.
         self.steps = StepLedger()
         self.gate = WaitGate(grant["key"])
         self.in_batch = False

@@ -141,7 +141,8 @@ class PostCalls(ResultWaitCalls):
             body |= child_members(session, job)
         request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
         try:
-            return checked(await send_in_turn(self._send, request))
+            with self._tracing_post(item.key):
+                return checked(await send_in_turn(self._send, request))
         except LeaseLost:
             if needs_lease or idempotency_key or not was_ended_by(job):
                 raise

@@ -3,6 +3,7 @@
 import asyncio
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from os.path import commonprefix
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +25,7 @@ from ._patterns import pattern_in_key, queue_pattern
 from ._records import Object, Result, Step, encode, given, millis
 from ._request import Request, get
 from ._rules import Counts
+from ._spans import inherited_context
 from ._stopping import run_until_halted
 from ._summary import WorkSummary
 from ._transfer import Progress, Transfer, references
@@ -88,7 +90,7 @@ class QueueCalls(Client):
             if attach and (files := await self._attach(attach, hidden, progress)):
                 body = encode(members | {"attachments": files})
             request = Request("POST", "items", body, query, key=idempotency_key or None)
-            with taking_name(self._session, parent, name):
+            with taking_name(self._session, parent, name), client._tracing_post(key):
                 return self._checked(await send_in_turn(client._send, request))
 
     async def post_all(
@@ -120,7 +122,8 @@ class QueueCalls(Client):
         handle = parent.handle if parent else handle_of(lease)
         async with between_waits(client):
             of_children = child_members(self._session, parent) if parent else {}
-            posted = await client._post_list(listed, wait, handle, progress, of_children)
+            with client._tracing_post(_common_pattern(listed)):
+                posted = await client._post_list(listed, wait, handle, progress, of_children)
         posted._keys = [item.key for item in listed]
         return posted
 
@@ -397,6 +400,12 @@ class QueueCalls(Client):
         return counts
 
 
+def _common_pattern(items: Sequence[Item]) -> str:
+    """Name a list of items for a span. What is no item is refused later."""
+    folder, slash, _ = commonprefix([str(getattr(item, "key", "")) for item in items]).rpartition("/")
+    return f"{folder}{slash}**"
+
+
 # The item that this process has inherited
 
 
@@ -422,6 +431,8 @@ async def inherited_grant(client: Client, handle: str) -> Object:
         "previous": record.get("previous", []),
         "needs": [_need(line) for line in Path(needs).read_text("utf-8").splitlines()] if needs else [],
     }
+    if (trace := inherited_context()).parent:
+        grant |= {"traceparent": trace.parent, "tracestate": trace.state}
     if (slot := setting(None, "SLOT")).isdecimal():
         grant["slot"] = int(slot)
     if grant["input_warnings"] and record.get("posted"):

@@ -41,6 +41,7 @@ from ._origin import item_behind, job_behind
 from ._proxy import has_no_route
 from ._records import Object, decode, encode, given
 from ._request import Lane, Request, announced_leases, get, post, restore_values
+from ._spans import context_of_post
 
 FIRST_TRY = 2.0  # The seconds that a try may go without progress. They double after each try that runs out of time.
 # The time that a try spends on a large transfer is excused: it does not count against the call's deadline. That holds
@@ -57,6 +58,7 @@ QUIET_TIME = 10.0  # A call that reaches no node for longer says so while it goe
 OLDEST_NODE = "0.6.0"
 
 _ROUTE_OF_SUPPORTED_NODES = "/v1/cluster/id"  # It came with OLDEST_NODE.
+_ROUTES_THAT_POST = ("items", "tools/bb_post")
 # A node gives these answers without looking up the idempotency key, so an earlier try may have run.
 _HIDES_EARLIER_TRIES = ("unauthenticated", "reset", "internal")
 # After these answers, another node may do better.
@@ -322,6 +324,9 @@ class Call:
             "Raftboard-Job": check_header("RAFTBOARD_KEY", job),
             "Raftboard-Lean-Grants": "true" if self.kind == "claim" else "",
         }
+        if request.path in _ROUTES_THAT_POST:
+            trace = context_of_post.get()
+            self.headers |= {"traceparent": trace.parent, "tracestate": check_header("tracestate", trace.state)}
         if request.piece and request.method == "GET":
             self.headers["Range"] = f"bytes={request.piece[0]}-{request.piece[-1]}"
 

@@ -31,6 +31,7 @@ from ._kept import KeptValue
 from ._locks import is_inside_lock
 from ._records import Object, decode, encode
 from ._request import Request, get, post
+from ._spans import step_span
 from ._step_ledger import StepCall, StepLedger, enclosing_calls
 from ._values import class_of, copy_json, differences, fields_of, from_json
 
@@ -154,6 +155,10 @@ class _Step:
         return True
 
     async def _compute(self) -> Any:
+        with step_span(self.name, self.hold.grant, self.hold.trace):
+            return await self._run_and_store()
+
+    async def _run_and_store(self) -> Any:
         files = self.hold.workspace.files_of_result()
         given = await self._call_function()
         try:

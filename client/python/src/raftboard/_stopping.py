@@ -26,6 +26,7 @@ from ._engine import PARTING_TIME, Coro, Engine, T, engine, log, now
 from ._latch import Latch
 from ._origin import carried_over
 from ._session import Session
+from ._spans import in_current_span
 from ._variables import forget_inherited
 
 # Stopping a job
@@ -132,7 +133,7 @@ class JobThreads:
         hold.halted.when_set(partial(news.put, None))
         thread = self._take()
         try:
-            thread.jobs.put(carried_over(call))
+            thread.jobs.put(carried_over(in_current_span(call)))
             while runs() and not hold.halted.is_set and (left := hold.limit_at - now()) > 0:
                 _await_news(news, min(left, 1))  # On Windows, Ctrl-C does not end a wait.
             # If the job still runs now, it has been halted or has reached its time limit.

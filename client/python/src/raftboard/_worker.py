@@ -13,7 +13,7 @@ import threading
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, fields
 from functools import partial
 from itertools import chain, count
@@ -53,6 +53,7 @@ from ._records import Object, given, millis
 from ._request import Request
 from ._rules import Queue
 from ._slots import IdleSlots, SlotClaim
+from ._spans import Span, attributes_of, is_tracing, outside_spans
 from ._step_ending import EndingSteps
 from ._stopping import GRACE, before_sigterm, draining_on_signals
 from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as
@@ -177,6 +178,21 @@ class ExplainingErrors:
             stop = stop.exceptions[0]
         if stop:
             raise stop from stop.__cause__
+
+
+@contextmanager
+def run_spans(pattern: str, holds: Sequence[Hold]) -> Iterator[None]:
+    """Make each attempt a span in its item's trace. The job of a batch runs in none, because it serves them all."""
+    spans = {hold: Span(f"run {pattern}", "CONSUMER", hold.trace, attributes_of(hold.grant)) for hold in holds}
+    for hold, span in spans.items():
+        hold.trace = span.context
+    try:
+        with spans[holds[0]].as_current() if len(holds) == 1 else outside_spans():
+            yield
+    finally:
+        for hold, span in spans.items():
+            outcome = counted_as(hold)
+            span.end((hold.error_type or outcome) if outcome in ("failed", "lost") else "")
 
 
 @dataclass
@@ -413,7 +429,8 @@ class BaseWorker(ABC):
         loss = None
         try:
             try:
-                await self._attempt_all(claim, [AsyncLease(hold, self.client) for hold in holds])
+                with run_spans(self.pattern, holds) if is_tracing() else nullcontext():
+                    await self._attempt_all(claim, [AsyncLease(hold, self.client) for hold in holds])
             except LeaseLost as error:  # As at a time limit.
                 loss = error
             for hold in holds:
