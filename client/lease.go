@@ -74,6 +74,8 @@ type Lease struct {
 	cancel context.CancelCauseFunc
 	cause  error // of ctx, if the lease ended before ctx was made
 	lost   chan struct{}
+
+	endSpan func(error) // of the job's run, while that lasts; guarded by mu
 }
 
 // leaseID names one grant: a generation of a key is never given twice.

@@ -17,7 +17,7 @@ func (l *Lease) Context() context.Context {
 		l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(l.work))
 		l.cancel(l.cause)
 	default:
-		l.ctx, l.cancel = context.WithCancelCause(underLeases(l.work, l))
+		l.ctx, l.cancel = context.WithCancelCause(underLeases(l.withItemTrace(l.work), l))
 	}
 	return l.ctx
 }

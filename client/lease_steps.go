@@ -213,7 +213,7 @@ func (s jobStep) compute(ctx context.Context, fn stepFunc) ([]byte, error) {
 		defer s.lease.stepsInPlay.Add(-1)
 		defer s.lease.posts.EnterStep(ctx, s.name)()
 	}
-	result, err := fn(steps.InStep(ctx, s.name))
+	result, err := s.callInSpan(steps.InStep(ctx, s.name), fn)
 	unfit, isUnfit := errors.AsType[*steps.ValueError](err)
 	switch {
 	case isUnfit:

@@ -363,6 +363,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 	if !w.mayBegin(lease) {
 		return w.giveBack(lease, nil), nil
 	}
+	w.beginRun(lease)
 	ctx := lease.Context()
 	if w.abortable() { // an abort ends only fn's context: the lease is renewed until fn has returned
 		var cancel context.CancelCauseFunc
@@ -373,6 +374,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 	returned := false
 	defer func() {
 		if !returned {
+			lease.endRun(errPanicked)
 			w.abandon(recover(), lease)
 		}
 	}()

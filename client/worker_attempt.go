@@ -96,6 +96,7 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 		if ended.Outcome == AttemptDone {
 			lease.dropEarlierOutput()
 		}
+		lease.endRun(ended.Err)
 	}()
 	// This is checked here and again below, because endSteps may replace err with the error of a step.
 	if errors.Is(err, ErrStopWork) {

@@ -72,12 +72,18 @@ func (w *worker) attemptTogether(leases []*Lease) {
 		return
 	}
 	w.attemptsBegan(len(leases))
+	for _, lease := range leases {
+		w.beginRun(lease)
+	}
 	ctx, release := w.batchContext(leases)
 	defer release()
 	// returned stays false if the function panics or exits its goroutine.
 	returned := false
 	defer func() {
 		if !returned {
+			for _, lease := range leases {
+				lease.endRun(errPanicked)
+			}
 			w.abandon(recover(), leases...)
 		}
 	}()

@@ -36,7 +36,8 @@ type Board struct {
 // credential or authority, because a token could then reach the wrong cluster.
 //
 // The board follows the cluster when its nodes are replaced, and keeps the addresses of a saved login current.
-func Connect(ctx context.Context) (*Board, error) {
+// Each function in changes may then alter the settings, as tracing.Enable does.
+func Connect(ctx context.Context, changes ...func(*client.Config)) (*Board, error) {
 	endpoints := strings.Fields(strings.ReplaceAll(variable("ENDPOINTS"), ",", " "))
 	cfg, err := findLogin(ctx, endpoints)
 	if err != nil {
@@ -60,6 +61,9 @@ func Connect(ctx context.Context) (*Board, error) {
 		cfg.As = as
 	}
 	cfg.User = profile.DefaultName()
+	for _, change := range changes {
+		change(&cfg)
+	}
 	return Dial(cfg, cmp.Or(variable("BOARD"), "default"))
 }
 

@@ -160,7 +160,7 @@ func unknownField(fields map[string]json.RawMessage) (first string) {
 	for name := range fields {
 		switch name {
 		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result", "earlier_input",
-			"input_warnings", "input_gaps", "in_dir", "out_dir", "pause_worker", "counts":
+			"input_warnings", "input_gaps", "in_dir", "out_dir", "traceparent", "tracestate", "pause_worker", "counts":
 		default:
 			first = min(cmp.Or(first, name), name)
 		}

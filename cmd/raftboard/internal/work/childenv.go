@@ -40,7 +40,28 @@ func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, requireFinish, releas
 		// These are set even when empty. This process may itself be a job of an outer worker, and has then inherited that job's values.
 		"RAFTBOARD_BATCH_ITEM=", "RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef(),
 		"RAFTBOARD_EARLIER_INPUT="+held.Retried().GetInputRef(), warningsEnv(held), fmt.Sprint(cli.ReleaseParksVariable, "=", releaseParks))
-	return append(env, dirs.Env()...), cleanUp, nil
+	return slices.Concat(env, dirs.Env(), traceEnv(held.Trace())), cleanUp, nil
+}
+
+// The variables from which OpenTelemetry's libraries and raftboard post take a trace context.
+const traceParentVariable, traceStateVariable = "TRACEPARENT", "TRACESTATE"
+
+func traceEnv(t client.Trace) (env []string) {
+	if t.Parent != "" {
+		env = append(env, traceParentVariable+"="+t.Parent)
+	}
+	if t.State != "" {
+		env = append(env, traceStateVariable+"="+t.State)
+	}
+	return env
+}
+
+// without removes variables from an environment. It ignores the case of their names, as Windows does.
+func without(env []string, names ...string) []string {
+	return slices.DeleteFunc(env, func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return slices.Contains(names, strings.ToUpper(name))
+	})
 }
 
 // batchEnv is the environment of a command that works on a batch. It empties the variables that describe one item, because
@@ -58,8 +79,10 @@ func (a *app) batchEnv(ctx context.Context, leases []*client.Lease) []string {
 // jobEnv is the part of the environment that single items and batches share. It keeps Python from buffering output, which a
 // stopped job would lose. If the user has set PYTHONUNBUFFERED, that value comes later in the list, and wins. jobEnv also
 // empties the variables of a step and of a work tree, because inherited ones would belong to the job of an outer worker.
+// Likewise, an inherited trace context is that of the worker, and not of the item.
 func (a *app) jobEnv(ctx context.Context) []string {
-	return append([]string{"PYTHONUNBUFFERED=1", strictEnv, steps.StepVariable + "=", treeCheckVariable + "="}, a.remote.ConnectionEnv(ctx)...)
+	inherited := without(a.remote.ConnectionEnv(ctx), traceParentVariable, traceStateVariable)
+	return slices.Concat([]string{"PYTHONUNBUFFERED=1", strictEnv}, inherited, []string{steps.StepVariable + "=", treeCheckVariable + "="})
 }
 
 // slotVariable tells a command which of the worker's parallel jobs it is, counted from 0.

@@ -45,6 +45,8 @@ type itemLine struct {
 	InputGaps     *boardpb.InputGaps `json:"input_gaps,omitempty"`
 	InDir         string             `json:"in_dir,omitempty"`
 	OutDir        string             `json:"out_dir,omitempty"`
+	TraceParent   string             `json:"traceparent,omitempty"`
+	TraceState    string             `json:"tracestate,omitempty"`
 }
 
 type needField struct {
@@ -218,7 +220,7 @@ func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, dirs *job.Dir
 	w.display.begin(lease, input)
 	w.filesOf(dirs, lease).warnOfInputs()
 	line := itemLine{Key: lease.Key(), Attempt: lease.Attempt(), Lease: handleOf(lease).String(),
-		InputWarnings: inputWarnings(lease), InputGaps: lease.InputNotes().GetGaps(),
+		InputWarnings: inputWarnings(lease), InputGaps: lease.InputNotes().GetGaps(), TraceParent: lease.Trace().Parent, TraceState: lease.Trace().State,
 		Note: lease.Retried().GetNote(), EarlierResult: lease.Retried().GetResultRef(), EarlierInput: lease.Retried().GetInputRef()}
 	if len(input) > 0 {
 		line.Value = input
