@@ -168,13 +168,7 @@ func (a *app) demoNodeCommand() *cobra.Command {
 	_ = c.Flags().Lookup("attachments").Value.Set("attachments")
 	serve := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		ctx, cancel := context.WithCancel(cmd.Context())
-		defer cancel()
-		go func() { // ends when the parent closes its end of the pipe
-			defer cancel()
-			_, _ = io.Copy(io.Discard, a.console.Stdin)
-		}()
-		cmd.SetContext(ctx)
+		cmd.SetContext(a.untilEndOfInput(cmd.Context()))
 		return serve(cmd, args)
 	}
 	return c

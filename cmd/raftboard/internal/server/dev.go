@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"strings"
@@ -24,7 +25,7 @@ func (a *app) devCommand() *cobra.Command {
 	cfg := transport.DefaultConfig()
 	cfg.AdminAddr, cfg.RaftAddr = "", "127.0.0.1:0"
 	var level string
-	var anyKey bool
+	var anyKey, untilEOF bool
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "dev", Short: "Run one local node for trying things out",
 		Long: `It listens on loopback, asks for no credentials, and runs until Ctrl-C. Other commands find it
@@ -45,6 +46,9 @@ node prints the command that does the same on a cluster, and how to undo it.`,
 			if anyKey {
 				cfg.AnyKey = func(board string, ns *boardpb.Namespace) { a.sayDeclared(board, ns, cfg.RolesByName) }
 			}
+			if untilEOF {
+				ctx = a.untilEndOfInput(ctx)
+			}
 			return sayWhereServeRuns(hintForDev(a.dev(ctx, cfg, level), c.Flags(), cfg.DataDir))
 		}})
 	c.Flags().StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "listen for clients on this address")
@@ -52,6 +56,7 @@ node prints the command that does the same on a cluster, and how to undo it.`,
 	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "keep the data in this directory (default: delete it on exit)")
 	c.Flags().StringVar(&level, "log-level", "error", "log from this level up: trace, debug, info, warn or error")
 	c.Flags().BoolVar(&anyKey, "any-key", false, "declare a namespace for each new first segment of a key, at its first write")
+	c.Flags().BoolVar(&untilEOF, "until-eof", false, "stop when standard input closes, so that the node ends with the program that started it")
 	c.Flags().BoolVar(&cfg.RolesByName, "roles", false, rolesUsage)
 	declareHTTP(c.Flags(), &cfg, defaultHTTPAddr+", or a free port if --grpc-addr is changed")
 	declareMaxFeatureLevel(c.Flags(), &cfg)
@@ -113,6 +118,7 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 		}
 		if s.HTTPAddr() != "" {
 			a.console.Warn("The dashboard is at %s", dashboardURL(cfg, s.HTTPAddr()))
+			// The clients' packages for tests read the addresses from this line and the last one.
 			a.console.Warn("HTTP is at http://%[1]s, MCP at http://%[1]s/mcp", s.HTTPAddr())
 		}
 		exports := "" // the shell commands that direct the suggested commands to this node
@@ -131,6 +137,16 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 		a.console.Warn("gRPC %s is ready. Try: %sraftboard append facts/hello %s; raftboard list; raftboard watch",
 			s.GRPCAddr(), exports, hint.Local.Choose(`'"world"'`, "world --text"))
 	})
+}
+
+// untilEndOfInput returns a context that ends when the parent closes its end of the pipe, as it does however it dies.
+func (a *app) untilEndOfInput(ctx context.Context) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		_, _ = io.Copy(io.Discard, a.console.Stdin)
+	}()
+	return ctx
 }
 
 // devName names both the node and its cluster.
