@@ -8,6 +8,8 @@ const STEERING = ["status", "dependents", "dryRun", "signal", "idempotencyKey"];
 const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs"];
 const STOPPING = ["signal", "drainTimeoutMs", "handleSignals"];
 const WORK = ["concurrency", "untilEmpty", "input", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", ...STOPPING];
+/** `runJobs` stops a test's workers itself. */
+const TEST_WORK = [...WORK.filter((name) => name !== "signal" && name !== "untilEmpty"), "tolerate"];
 
 export const SCHEDULE_EXAMPLE = 'await board.addTrigger("nightly", { cron: "0 22 * * *", post: "claims/nightly/" })';
 
@@ -55,6 +57,9 @@ const OPTIONS = {
   removeTrigger: ["signal"],
   pauseSchedule: ["signal"],
   resumeSchedule: ["signal"],
+  privateBoard: ["anyKey", "warn"],
+  addWorker: TEST_WORK,
+  addBatchWorker: ["size", ...TEST_WORK],
   tools: ["schema", "toolsets"],
 };
 

@@ -11,11 +11,14 @@ const internal = (name: string) => import(`./node_modules/raftboard/dist/${name}
 describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
   test("the examples of the page do what it says", async () => {
     const blocks = [...fromRoot("docs/typescript.md").matchAll(/```ts\n(.*?)```\n(?:```text\n(.*?)```)?/gs)];
-    assert.equal(blocks.length, 7);
+    assert.equal(blocks.length, 9);
     for (const [i, [, code = "", output = ""]] of blocks.entries()) {
       const { board, env } = await freshBoard(node);
       const program = i ? [`page${i + 1}.js`] : ["--input-type=module", "-e", code];
-      assert.deepEqual({ ...(await execute(process.execPath, program, { env })) }, { stdout: output, stderr: "" });
+      assert.deepEqual(
+        { ...(await execute(process.execPath, program, { env: { ...env, RAFTBOARD_BIN: process.env.TEST_BINARY } })) },
+        { stdout: output, stderr: "" },
+      );
       if (!code.includes("generateText")) continue;
       const [row] = await resultsOf(board);
       assert.match(`${row?.result}`, /facts\/tides/);
