@@ -2,18 +2,28 @@ package boardtest
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
 	"raftboard/client"
 	"raftboard/client/typed"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/transport"
 )
 
+const caller = "test"
+
+// An Option changes the node of a test.
+type Option int
+
+// AnyKey lets the test use any key, as raftboard dev --any-key does. Without it, a key needs a namespace, as on a cluster.
+const AnyKey Option = 1
+
 // New starts a node, and returns its empty default board. The caller has the name "test" and every role.
-func New(t testing.TB) *typed.Board {
+func New(t testing.TB, options ...Option) *typed.Board {
 	t.Helper()
-	board, err := typed.Dial(client.Config{Endpoints: []string{Endpoint(t)}, As: "test"}, "default")
+	board, err := typed.Dial(client.Config{Endpoints: []string{Endpoint(t, options...)}, As: caller}, "default")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,13 +32,16 @@ func New(t testing.TB) *typed.Board {
 }
 
 // Endpoint starts a node, and returns its address. Use it to connect under several names, or as RAFTBOARD_ENDPOINTS.
-func Endpoint(t testing.TB) string {
+func Endpoint(t testing.TB, options ...Option) string {
 	t.Helper()
 	cfg := transport.DefaultConfig()
 	cfg.Name, cfg.DataDir, cfg.Auth, cfg.BootstrapExpect = "test", t.TempDir(), transport.AuthOff, 1
 	cfg.GRPCAddr, cfg.RaftAddr, cfg.AdminAddr, cfg.DrainDelay = "127.0.0.1:0", "127.0.0.1:0", "", 0
 	const soon = 100 * time.Millisecond // a lone node needs no votes
 	cfg.Timing.Heartbeat, cfg.Timing.Election, cfg.Timing.Lease = soon, soon, soon
+	if slices.Contains(options, AnyKey) {
+		cfg.AnyKey = func(string, *boardpb.Namespace) {}
+	}
 	node, err := transport.Start(context.Background(), cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"raftboard/client"
 	"raftboard/client/typed"
@@ -32,6 +33,41 @@ func ExampleNew() {
 		fmt.Println(result.Value, err)
 	})
 	// Output: APPLE <nil>
+}
+
+// A test takes a job through a question and a sleep of a day.
+func ExampleJobs() {
+	inTest(func(t testing.TB) { // func TestPublish(t *testing.T) {
+		ctx, board := t.Context(), boardtest.New(t, boardtest.AnyKey)
+		publish := func(ctx context.Context, job *typed.Job[string]) (bool, error) {
+			question, err := typed.Ask(ctx, board, "approvals", "ann", "publish "+job.Input+"?")
+			if err != nil {
+				return false, err
+			}
+			answers, err := typed.WaitFor[bool](ctx, job, "approval", []string{question}, typed.WaitOptions{})
+			if err != nil {
+				return false, err
+			}
+			return answers.Results[question], typed.Sleep(ctx, job, "embargo", 24*time.Hour)
+		}
+
+		jobs := boardtest.NewJobs(t, board)
+		boardtest.AddWorker(jobs, typed.WorkOptions{Pattern: "reports/*"}, publish)
+		if err := typed.Post(ctx, board, "reports/a", "Raft"); err != nil {
+			t.Fatal(err)
+		}
+		question := jobs.Run()[0]
+		fmt.Println(question.Assignee, string(question.Input))
+		jobs.Answer(question, true)
+		jobs.Run()
+		jobs.Wake("reports/a")
+		jobs.Run()
+		result, err := typed.WaitForResult[bool](ctx, board, "reports/a")
+		fmt.Println(result.Value, err)
+	})
+	// Output:
+	// ann "publish Raft?"
+	// true <nil>
 }
 
 // Two agents use one board under their own names.
