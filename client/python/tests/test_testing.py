@@ -8,6 +8,7 @@ import threading
 import traceback
 
 import pytest
+from cluster import ROOT
 from systems import needs_shell
 from test_attempts import eventually
 
@@ -257,3 +258,10 @@ def test_it_needs_no_pytest_and_the_node_ends_with_a_killed_test(python_environm
         assert any(tmp_path.iterdir())
         test.kill()
     eventually(lambda: not any(tmp_path.iterdir()))  # The node deletes its data last of all.
+
+
+def test_the_example_of_the_manual_passes(python_environment, tmp_path):
+    page = (ROOT / "docs/test-jobs.md").read_text("utf-8")
+    (tmp_path / "test_report.py").write_text(page.split("```python\n")[1].split("```")[0])
+    command = [sys.executable, "-m", "pytest", "--disable-plugin-autoload"]
+    assert "1 passed" in subprocess.check_output(command, cwd=tmp_path, env=python_environment, text=True)
