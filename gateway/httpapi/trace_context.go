@@ -20,5 +20,6 @@ func (q *request) adoptTrace() {
 	}
 	if parent := list(headerTraceParent); parent != "" {
 		q.ctx = client.WithTrace(q.ctx, client.Trace{Parent: parent, State: list(headerTraceState)})
+		q.r = q.r.WithContext(q.ctx)
 	}
 }
