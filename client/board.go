@@ -268,7 +268,8 @@ func (b *Board) read(ctx context.Context, opts ReadOptions, req *wirepb.ReadRequ
 	if err != nil {
 		return nil, Read{}, err
 	}
-	ans, err := b.c.call(ctx, request{read: req, repeat: true, want: want, held: isLongRead(req) || req.GetInbox().GetWaitMs()+req.GetNews().GetWaitMs() > 0})
+	waits := req.GetInbox().GetWaitMs()+req.GetNews().GetWaitMs()+req.GetFollow().GetWaitMs() > 0
+	ans, err := b.c.call(ctx, request{read: req, repeat: true, want: want, held: isLongRead(req) || waits})
 	if err == nil {
 		err = b.checkRead(seen, opts, ans.read)
 	}

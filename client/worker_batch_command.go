@@ -298,6 +298,8 @@ func commandOf(step *boardpb.WorkStep) *boardpb.Command {
 		cmd.Op = &boardpb.Command_ClaimNext{ClaimNext: op.ClaimNext}
 	case *boardpb.WorkStep_StoreSteps:
 		cmd.Op = &boardpb.Command_StoreSteps{StoreSteps: op.StoreSteps}
+	case *boardpb.WorkStep_Emit:
+		cmd.Op = &boardpb.Command_Emit{Emit: op.Emit}
 	}
 	return cmd
 }

@@ -53,6 +53,7 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	}
 	if o.Progress != nil && *o.Progress != log.Progress {
 		log.Progress, log.ProgressWallMs = *o.Progress, x.Wall()
+		x.PlaceProgress(log)
 	}
 	if o.SharesKey != "" || len(o.Output) > 0 { // an attempt may share the log of another, until it reports output of its own
 		log.SharesKey, log.SharesGeneration = o.SharesKey, o.SharesGeneration

@@ -19,6 +19,8 @@ func allKnown(c *boardpb.Command) bool {
 		ok = known(op.Complete) && known(op.Complete.GetNext()) && !attaches(op.Complete)
 	case *boardpb.Command_StoreSteps:
 		ok = savedStepsKnown(op.StoreSteps)
+	case *boardpb.Command_Emit:
+		ok = piecesKnown(op.Emit)
 	case *boardpb.Command_WorkBatch:
 		ok = known(op.WorkBatch) && stepsKnown(op.WorkBatch.GetSteps())
 	}
@@ -45,6 +47,14 @@ func savedStepsKnown(o *boardpb.StoreSteps) bool {
 	return ok
 }
 
+func piecesKnown(o *boardpb.Emit) bool {
+	ok := known(o)
+	for _, p := range o.GetPieces() {
+		ok = ok && known(p)
+	}
+	return ok
+}
+
 func stepsKnown(steps []*boardpb.WorkStep) bool {
 	for _, step := range steps {
 		var ok bool
@@ -59,6 +69,8 @@ func stepsKnown(steps []*boardpb.WorkStep) bool {
 			ok = known(op.ClaimNext)
 		case *boardpb.WorkStep_StoreSteps:
 			ok = savedStepsKnown(op.StoreSteps)
+		case *boardpb.WorkStep_Emit:
+			ok = piecesKnown(op.Emit)
 		}
 		if !ok || !known(step) {
 			return false

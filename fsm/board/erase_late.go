@@ -175,7 +175,7 @@ func (l *lateness) refuses(message any) bool {
 			slices.ContainsFunc(o.GetOps(), l.refusesMember)
 	case *boardpb.WorkStep:
 		return l.refusesStep(o)
-	case *boardpb.Fail, *boardpb.Release, *boardpb.Delete, *boardpb.StoreSteps, *boardpb.WaitFor, *boardpb.RepeatChildren:
+	case *boardpb.Fail, *boardpb.Release, *boardpb.Delete, *boardpb.StoreSteps, *boardpb.Emit, *boardpb.WaitFor, *boardpb.RepeatChildren:
 		held := message.(interface {
 			GetKey() string
 			GetGeneration() uint64
@@ -209,6 +209,8 @@ func (l *lateness) refusesStep(step *boardpb.WorkStep) bool {
 		return l.refuses(o.Release)
 	case *boardpb.WorkStep_StoreSteps:
 		return l.refuses(o.StoreSteps)
+	case *boardpb.WorkStep_Emit:
+		return l.refuses(o.Emit)
 	}
 	return false
 }

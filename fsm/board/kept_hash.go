@@ -59,7 +59,8 @@ func withKeys(s state.Subject, op *descriptor, message any) state.Subject {
 		return s
 	case *boardpb.WorkBatch:
 		for _, step := range o.GetSteps() {
-			s = s.With(cmp.Or(step.GetComplete().GetKey(), step.GetStoreSteps().GetKey(), step.GetFail().GetKey(), step.GetRelease().GetKey()))
+			s = s.With(cmp.Or(step.GetComplete().GetKey(), step.GetStoreSteps().GetKey(), step.GetEmit().GetKey(),
+				step.GetFail().GetKey(), step.GetRelease().GetKey()))
 		}
 		return s.With("") // results may go to other keys
 	}

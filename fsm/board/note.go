@@ -26,6 +26,7 @@ func Refused(x *state.Txn, r *boardpb.Result) {
 }
 
 func refused(x *state.Txn, r *boardpb.Result) {
+	leaveGaps(x, r)
 	n := x.Counters()
 	ev := &boardpb.Event{Surface: boardpb.Surface_SURFACE_KV, Key: cmp.Or(r.Key, bodyKey(x.Command())), Version: r.Version,
 		Generation: r.YourGeneration, PriorGeneration: r.Generation, Holder: r.Holder, Code: r.Code}

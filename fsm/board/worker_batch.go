@@ -10,8 +10,8 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// A work batch carries many completions, failures, releases, claims and store_steps of one worker in a single command. Each of
-// them is a step (boardpb.WorkStep, not the saved step of a job), and runs as if it were a command of its own. A claim "joins" if
+// A work batch carries many completions, failures, releases, claims, store_steps and emits of one worker in a single command. Each
+// of them is a step (boardpb.WorkStep, not the saved step of a job), and runs as if it were a command of its own. A claim "joins" if
 // its item is to be handed to one job together with the items claimed before it.
 
 // constant: the operation work_batch. Its descriptor only checks what concerns the batch as a whole. Package fsm then runs the
@@ -19,7 +19,7 @@ import (
 var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
 	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
 	usesLevel7: func(o *boardpb.WorkBatch) bool {
-		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool { return s.GetStoreSteps() != nil })
+		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool { return s.GetStoreSteps() != nil || s.GetEmit() != nil })
 	},
 	usesLevel6: func(o *boardpb.WorkBatch) bool {
 		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool {
@@ -53,13 +53,14 @@ type Steps struct {
 	batch  *boardpb.Command // set from Begin until Remember
 	scoped bool             // the caller's credential covers only some keys
 
-	// one is the current step as a command. Its Op points to one of the five fields after it.
+	// one is the current step as a command. Its Op points to one of the six fields after it.
 	one        boardpb.Command
 	complete   boardpb.Command_Complete
 	fail       boardpb.Command_Fail
 	release    boardpb.Command_Release
 	claimNext  boardpb.Command_ClaimNext
 	storeSteps boardpb.Command_StoreSteps
+	emit       boardpb.Command_Emit
 
 	joins   bool         // the current step is a claim that joins
 	summary boardpb.Kept // only a buffer, which Answered overwrites for each step
@@ -126,6 +127,8 @@ func (s *Steps) Command(step *boardpb.WorkStep) *boardpb.Command {
 		s.claimNext.ClaimNext, one.Op = o.ClaimNext, &s.claimNext
 	case *boardpb.WorkStep_StoreSteps:
 		s.storeSteps.StoreSteps, one.Op = o.StoreSteps, &s.storeSteps
+	case *boardpb.WorkStep_Emit:
+		s.emit.Emit, one.Op = o.Emit, &s.emit
 	default:
 		one.Op = nil
 	}

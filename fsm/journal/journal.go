@@ -13,6 +13,7 @@ const (
 	Leases
 	Spared
 	Invalidations
+	Output // the pieces and the progress of an item
 )
 
 const (

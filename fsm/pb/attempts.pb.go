@@ -825,6 +825,8 @@ type AttemptLog struct {
 	KeepsPlace       bool                   `protobuf:"varint,27,opt,name=keeps_place,json=keepsPlace,proto3" json:"keeps_place,omitempty"`                 // with Previous.blames_item: the item does not go to the end of the line
 	Lost             *LostAttempt           `protobuf:"bytes,28,opt,name=lost,proto3" json:"lost,omitempty"`                                                // feature level 6
 	Covers           string                 `protobuf:"bytes,29,opt,name=covers,proto3" json:"covers,omitempty"`                                            // a key or pattern that covers every item whose output may be in it; "": not known (feature level 7)
+	ProgressPos      uint64                 `protobuf:"varint,30,opt,name=progress_pos,json=progressPos,proto3" json:"progress_pos,omitempty"`              // the place of progress among the pieces of jobs, as in StoredPiece (feature level 7)
+	ProgressRev      uint64                 `protobuf:"varint,31,opt,name=progress_rev,json=progressRev,proto3" json:"progress_rev,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1032,6 +1034,20 @@ func (x *AttemptLog) GetCovers() string {
 		return x.Covers
 	}
 	return ""
+}
+
+func (x *AttemptLog) GetProgressPos() uint64 {
+	if x != nil {
+		return x.ProgressPos
+	}
+	return 0
+}
+
+func (x *AttemptLog) GetProgressRev() uint64 {
+	if x != nil {
+		return x.ProgressRev
+	}
+	return 0
 }
 
 // UnlistedAttempt lets an attempt under a budget report counts after its item has gone or has stopped listing it.
@@ -1870,7 +1886,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\brejected\x18\v \x01(\bR\brejectedB\v\n" +
 	"\t_progress\"G\n" +
 	"\x06Report\x12=\n" +
-	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\x8b\a\n" +
+	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\xd1\a\n" +
 	"\n" +
 	"AttemptLog\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -1903,7 +1919,9 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\vkeeps_place\x18\x1b \x01(\bR\n" +
 	"keepsPlace\x123\n" +
 	"\x04lost\x18\x1c \x01(\v2\x1f.raftboard.board.v1.LostAttemptR\x04lost\x12\x16\n" +
-	"\x06covers\x18\x1d \x01(\tR\x06covers\"\xc8\x01\n" +
+	"\x06covers\x18\x1d \x01(\tR\x06covers\x12!\n" +
+	"\fprogress_pos\x18\x1e \x01(\x04R\vprogressPos\x12!\n" +
+	"\fprogress_rev\x18\x1f \x01(\x04R\vprogressRev\"\xc8\x01\n" +
 	"\x0fUnlistedAttempt\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x121\n" +
 	"\x06counts\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x06counts\x12\x1c\n" +

@@ -1481,7 +1481,8 @@ const (
 	FollowUp_KIND_UPGRADE     FollowUp_Kind = 22 // hold up what comes from the results that were withdrawn below feature level 7
 	FollowUp_KIND_CHILDREN    FollowUp_Kind = 23 // make the marks of a job's children agree with whether its work is outdated
 	FollowUp_KIND_EARLY       FollowUp_Kind = 24 // outdate the items after a pattern that began before a job had posted all its children
-	FollowUp_KIND_ERASING     FollowUp_Kind = 25 // nothing: it ends after those of an erasure's step, and needs has that erasure's patterns
+	FollowUp_KIND_PIECES      FollowUp_Kind = 25 // reset and drop the pieces of an item that no longer count
+	FollowUp_KIND_ERASING     FollowUp_Kind = 26 // nothing: it ends after those of an erasure's step, and needs has that erasure's patterns
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1512,7 +1513,8 @@ var (
 		22: "KIND_UPGRADE",
 		23: "KIND_CHILDREN",
 		24: "KIND_EARLY",
-		25: "KIND_ERASING",
+		25: "KIND_PIECES",
+		26: "KIND_ERASING",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1540,7 +1542,8 @@ var (
 		"KIND_UPGRADE":     22,
 		"KIND_CHILDREN":    23,
 		"KIND_EARLY":       24,
-		"KIND_ERASING":     25,
+		"KIND_PIECES":      25,
+		"KIND_ERASING":     26,
 	}
 )
 
@@ -3676,14 +3679,15 @@ func (x *TraceContext) GetState() string {
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
 type Hooked struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rejected      string                 `protobuf:"bytes,1,opt,name=rejected,proto3" json:"rejected,omitempty"`               // why it must not be done; "": it may
-	Edits         bool                   `protobuf:"varint,2,opt,name=edits,proto3" json:"edits,omitempty"`                    // they saw the text that a file would have, which depends on the one it has:
-	FileRev       uint64                 `protobuf:"varint,3,opt,name=file_rev,json=fileRev,proto3" json:"file_rev,omitempty"` // the file's last change then; 0: there was no such file
-	Incarnation   string                 `protobuf:"bytes,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`         // of the board then; "": there was none
-	Last          bool                   `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`                      // they will not be asked once more: if the file changed, that is a conflict
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Rejected        string                 `protobuf:"bytes,1,opt,name=rejected,proto3" json:"rejected,omitempty"`                                         // why it must not be done; "": it may
+	Edits           bool                   `protobuf:"varint,2,opt,name=edits,proto3" json:"edits,omitempty"`                                              // they saw the text that a file would have, which depends on the one it has:
+	FileRev         uint64                 `protobuf:"varint,3,opt,name=file_rev,json=fileRev,proto3" json:"file_rev,omitempty"`                           // the file's last change then; 0: there was no such file
+	Incarnation     string                 `protobuf:"bytes,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                                   // of the board then; "": there was none
+	Last            bool                   `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"`                                                // they will not be asked once more: if the file changed, that is a conflict
+	AllowsStepNames bool                   `protobuf:"varint,6,opt,name=allows_step_names,json=allowsStepNames,proto3" json:"allows_step_names,omitempty"` // of a rejected emit: the names of its steps may be stored with the gap (feature level 7)
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Hooked) Reset() {
@@ -3747,6 +3751,13 @@ func (x *Hooked) GetIncarnation() string {
 func (x *Hooked) GetLast() bool {
 	if x != nil {
 		return x.Last
+	}
+	return false
+}
+
+func (x *Hooked) GetAllowsStepNames() bool {
+	if x != nil {
+		return x.AllowsStepNames
 	}
 	return false
 }
@@ -19348,13 +19359,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x02op\"<\n" +
 	"\fTraceContext\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
-	"\x05state\x18\x02 \x01(\tR\x05state\"\x8b\x01\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\"\xb7\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
 	"\x05edits\x18\x02 \x01(\bR\x05edits\x12\x19\n" +
 	"\bfile_rev\x18\x03 \x01(\x04R\afileRev\x12 \n" +
 	"\vincarnation\x18\x04 \x01(\tR\vincarnation\x12\x12\n" +
-	"\x04last\x18\x05 \x01(\bR\x04last\"9\n" +
+	"\x04last\x18\x05 \x01(\bR\x04last\x12*\n" +
+	"\x11allows_step_names\x18\x06 \x01(\bR\x0fallowsStepNames\"9\n" +
 	"\x04Lead\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x18\n" +
 	"\aresumed\x18\x02 \x01(\bR\aresumed\"i\n" +
@@ -20619,7 +20631,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"unfinished\x18\a \x01(\x04R\n" +
 	"unfinished\x12\x1f\n" +
 	"\vremoved_pos\x18\b \x01(\x04R\n" +
-	"removedPos\"\xe7\b\n" +
+	"removedPos\"\xf8\b\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -20650,7 +20662,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"parent_sum\x18\x14 \x01(\x04R\tparentSum\x12\x1d\n" +
 	"\n" +
-	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\xd6\x03\n" +
+	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\xe7\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -20682,8 +20694,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fKIND_UPGRADE\x10\x16\x12\x11\n" +
 	"\rKIND_CHILDREN\x10\x17\x12\x0e\n" +
 	"\n" +
-	"KIND_EARLY\x10\x18\x12\x10\n" +
-	"\fKIND_ERASING\x10\x19\"\x9a\x01\n" +
+	"KIND_EARLY\x10\x18\x12\x0f\n" +
+	"\vKIND_PIECES\x10\x19\x12\x10\n" +
+	"\fKIND_ERASING\x10\x1a\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +

@@ -23,6 +23,114 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// Gap says why pieces are missing.
+type Gap int32
+
+const (
+	Gap_GAP_UNSPECIFIED Gap = 0
+	Gap_GAP_NO_ROOM     Gap = 1
+	Gap_GAP_HOOK        Gap = 2
+	Gap_GAP_ERASED      Gap = 3 // with the result of their item
+	Gap_GAP_FORKED      Gap = 4 // their step went on after the rev of the fork
+)
+
+// Enum value maps for Gap.
+var (
+	Gap_name = map[int32]string{
+		0: "GAP_UNSPECIFIED",
+		1: "GAP_NO_ROOM",
+		2: "GAP_HOOK",
+		3: "GAP_ERASED",
+		4: "GAP_FORKED",
+	}
+	Gap_value = map[string]int32{
+		"GAP_UNSPECIFIED": 0,
+		"GAP_NO_ROOM":     1,
+		"GAP_HOOK":        2,
+		"GAP_ERASED":      3,
+		"GAP_FORKED":      4,
+	}
+)
+
+func (x Gap) Enum() *Gap {
+	p := new(Gap)
+	*p = x
+	return p
+}
+
+func (x Gap) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Gap) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_pieces_proto_enumTypes[0].Descriptor()
+}
+
+func (Gap) Type() protoreflect.EnumType {
+	return &file_fsm_pb_pieces_proto_enumTypes[0]
+}
+
+func (x Gap) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Gap.Descriptor instead.
+func (Gap) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_pieces_proto_rawDescGZIP(), []int{0}
+}
+
+type StoredPiece_Kind int32
+
+const (
+	StoredPiece_KIND_UNSPECIFIED StoredPiece_Kind = 0
+	StoredPiece_KIND_HEAD        StoredPiece_Kind = 1 // how the output of one step stands, and its newest pieces
+	StoredPiece_KIND_BLOCK       StoredPiece_Kind = 2 // older pieces of one step
+	StoredPiece_KIND_JOINED      StoredPiece_Kind = 3 // when a job last took the item over as its child, after the item had run
+)
+
+// Enum value maps for StoredPiece_Kind.
+var (
+	StoredPiece_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "KIND_HEAD",
+		2: "KIND_BLOCK",
+		3: "KIND_JOINED",
+	}
+	StoredPiece_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED": 0,
+		"KIND_HEAD":        1,
+		"KIND_BLOCK":       2,
+		"KIND_JOINED":      3,
+	}
+)
+
+func (x StoredPiece_Kind) Enum() *StoredPiece_Kind {
+	p := new(StoredPiece_Kind)
+	*p = x
+	return p
+}
+
+func (x StoredPiece_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StoredPiece_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_pieces_proto_enumTypes[1].Descriptor()
+}
+
+func (StoredPiece_Kind) Type() protoreflect.EnumType {
+	return &file_fsm_pb_pieces_proto_enumTypes[1]
+}
+
+func (x StoredPiece_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StoredPiece_Kind.Descriptor instead.
+func (StoredPiece_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_pieces_proto_rawDescGZIP(), []int{2, 0}
+}
+
 // Emit adds pieces to the output of an item. Only its holder may send it.
 type Emit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -144,10 +252,23 @@ func (x *Piece) GetResets() bool {
 	return false
 }
 
-// StoredPiece is a piece as the board keeps it.
+// StoredPiece is a record of the output of an item. Each piece, gap and reset has a place in the board's order of posting, and the
+// rev that the board had then. It takes no rev of its own.
 type StoredPiece struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Key       string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	PostedPos uint64                 `protobuf:"varint,2,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"` // of the item, because a later item may have the same key
+	Kind      StoredPiece_Kind       `protobuf:"varint,3,opt,name=kind,proto3,enum=raftboard.board.v1.StoredPiece_Kind" json:"kind,omitempty"`
+	Step      string                 `protobuf:"bytes,4,opt,name=step,proto3" json:"step,omitempty"`
+	Data      []byte                 `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"` // pieces and gaps, packed as fsm/state/piece_packed.go says
+	Pos       uint64                 `protobuf:"varint,6,opt,name=pos,proto3" json:"pos,omitempty"`  // of the newest piece, gap or reset
+	Rev       uint64                 `protobuf:"varint,7,opt,name=rev,proto3" json:"rev,omitempty"`
+	// Only a head has these.
+	FirstPos      uint64 `protobuf:"varint,8,opt,name=first_pos,json=firstPos,proto3" json:"first_pos,omitempty"` // no piece of the step has ever had this place or an earlier one
+	ResetPos      uint64 `protobuf:"varint,9,opt,name=reset_pos,json=resetPos,proto3" json:"reset_pos,omitempty"` // what came before this place no longer counts; first_pos if the step was never reset
+	ResetRev      uint64 `protobuf:"varint,10,opt,name=reset_rev,json=resetRev,proto3" json:"reset_rev,omitempty"`
+	Generation    uint64 `protobuf:"varint,11,opt,name=generation,proto3" json:"generation,omitempty"`               // of the last attempt for which the pieces count; 0 while the step is stored
+	Gap           Gap    `protobuf:"varint,12,opt,name=gap,proto3,enum=raftboard.board.v1.Gap" json:"gap,omitempty"` // if the newest is a gap
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -189,6 +310,83 @@ func (x *StoredPiece) GetKey() string {
 	return ""
 }
 
+func (x *StoredPiece) GetPostedPos() uint64 {
+	if x != nil {
+		return x.PostedPos
+	}
+	return 0
+}
+
+func (x *StoredPiece) GetKind() StoredPiece_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return StoredPiece_KIND_UNSPECIFIED
+}
+
+func (x *StoredPiece) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *StoredPiece) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *StoredPiece) GetPos() uint64 {
+	if x != nil {
+		return x.Pos
+	}
+	return 0
+}
+
+func (x *StoredPiece) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
+func (x *StoredPiece) GetFirstPos() uint64 {
+	if x != nil {
+		return x.FirstPos
+	}
+	return 0
+}
+
+func (x *StoredPiece) GetResetPos() uint64 {
+	if x != nil {
+		return x.ResetPos
+	}
+	return 0
+}
+
+func (x *StoredPiece) GetResetRev() uint64 {
+	if x != nil {
+		return x.ResetRev
+	}
+	return 0
+}
+
+func (x *StoredPiece) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *StoredPiece) GetGap() Gap {
+	if x != nil {
+		return x.Gap
+	}
+	return Gap_GAP_UNSPECIFIED
+}
+
 var File_fsm_pb_pieces_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_pieces_proto_rawDesc = "" +
@@ -203,9 +401,38 @@ const file_fsm_pb_pieces_proto_rawDesc = "" +
 	"\x05Piece\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x16\n" +
-	"\x06resets\x18\x03 \x01(\bR\x06resets\"\x1f\n" +
+	"\x06resets\x18\x03 \x01(\bR\x06resets\"\xb4\x03\n" +
 	"\vStoredPiece\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03keyB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
+	"\n" +
+	"posted_pos\x18\x02 \x01(\x04R\tpostedPos\x128\n" +
+	"\x04kind\x18\x03 \x01(\x0e2$.raftboard.board.v1.StoredPiece.KindR\x04kind\x12\x12\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\x12\x12\n" +
+	"\x04data\x18\x05 \x01(\fR\x04data\x12\x10\n" +
+	"\x03pos\x18\x06 \x01(\x04R\x03pos\x12\x10\n" +
+	"\x03rev\x18\a \x01(\x04R\x03rev\x12\x1b\n" +
+	"\tfirst_pos\x18\b \x01(\x04R\bfirstPos\x12\x1b\n" +
+	"\treset_pos\x18\t \x01(\x04R\bresetPos\x12\x1b\n" +
+	"\treset_rev\x18\n" +
+	" \x01(\x04R\bresetRev\x12\x1e\n" +
+	"\n" +
+	"generation\x18\v \x01(\x04R\n" +
+	"generation\x12)\n" +
+	"\x03gap\x18\f \x01(\x0e2\x17.raftboard.board.v1.GapR\x03gap\"L\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
+	"\tKIND_HEAD\x10\x01\x12\x0e\n" +
+	"\n" +
+	"KIND_BLOCK\x10\x02\x12\x0f\n" +
+	"\vKIND_JOINED\x10\x03*Y\n" +
+	"\x03Gap\x12\x13\n" +
+	"\x0fGAP_UNSPECIFIED\x10\x00\x12\x0f\n" +
+	"\vGAP_NO_ROOM\x10\x01\x12\f\n" +
+	"\bGAP_HOOK\x10\x02\x12\x0e\n" +
+	"\n" +
+	"GAP_ERASED\x10\x03\x12\x0e\n" +
+	"\n" +
+	"GAP_FORKED\x10\x04B\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_pieces_proto_rawDescOnce sync.Once
@@ -219,19 +446,24 @@ func file_fsm_pb_pieces_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_pieces_proto_rawDescData
 }
 
+var file_fsm_pb_pieces_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_fsm_pb_pieces_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_fsm_pb_pieces_proto_goTypes = []any{
-	(*Emit)(nil),        // 0: raftboard.board.v1.Emit
-	(*Piece)(nil),       // 1: raftboard.board.v1.Piece
-	(*StoredPiece)(nil), // 2: raftboard.board.v1.StoredPiece
+	(Gap)(0),              // 0: raftboard.board.v1.Gap
+	(StoredPiece_Kind)(0), // 1: raftboard.board.v1.StoredPiece.Kind
+	(*Emit)(nil),          // 2: raftboard.board.v1.Emit
+	(*Piece)(nil),         // 3: raftboard.board.v1.Piece
+	(*StoredPiece)(nil),   // 4: raftboard.board.v1.StoredPiece
 }
 var file_fsm_pb_pieces_proto_depIdxs = []int32{
-	1, // 0: raftboard.board.v1.Emit.pieces:type_name -> raftboard.board.v1.Piece
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	3, // 0: raftboard.board.v1.Emit.pieces:type_name -> raftboard.board.v1.Piece
+	1, // 1: raftboard.board.v1.StoredPiece.kind:type_name -> raftboard.board.v1.StoredPiece.Kind
+	0, // 2: raftboard.board.v1.StoredPiece.gap:type_name -> raftboard.board.v1.Gap
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_pieces_proto_init() }
@@ -244,13 +476,14 @@ func file_fsm_pb_pieces_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_pieces_proto_rawDesc), len(file_fsm_pb_pieces_proto_rawDesc)),
-			NumEnums:      0,
+			NumEnums:      2,
 			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
 		GoTypes:           file_fsm_pb_pieces_proto_goTypes,
 		DependencyIndexes: file_fsm_pb_pieces_proto_depIdxs,
+		EnumInfos:         file_fsm_pb_pieces_proto_enumTypes,
 		MessageInfos:      file_fsm_pb_pieces_proto_msgTypes,
 	}.Build()
 	File_fsm_pb_pieces_proto = out.File

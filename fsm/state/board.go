@@ -26,6 +26,7 @@ type board struct {
 	indexes     *[maxTables]any // the Index that each published last, within that publication; nil before the first
 	unpublished tableSet        // changed since then
 	journal     *journal.Journal
+	outputs     *journal.Journal // see noteOutput
 
 	same    map[string]*sameIndex // by append key, as far as it was asked for
 	seed    maphash.Seed

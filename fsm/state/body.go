@@ -203,6 +203,9 @@ func (e *encoder) workBatch(o *boardpb.WorkBatch) {
 		case *boardpb.WorkStep_StoreSteps:
 			e.u64(7)
 			e.storeSteps(o.StoreSteps)
+		case *boardpb.WorkStep_Emit:
+			e.u64(8)
+			e.emit(o.Emit)
 		}
 		if step.Op != nil {
 			e.u64(0)
@@ -222,6 +225,18 @@ func (e *encoder) storeSteps(o *boardpb.StoreSteps) {
 		e.u64(0)
 	}
 	e.textField(4, o.Repeated)
+}
+
+func (e *encoder) emit(o *boardpb.Emit) {
+	e.textField(1, o.Key)
+	e.numberField(2, o.Generation)
+	e.numberField(3, uint64(len(o.Pieces)))
+	for _, p := range o.Pieces {
+		e.textField(1, p.GetStep())
+		e.bytesField(2, p.GetValue())
+		e.flagField(3, p.GetResets())
+		e.u64(0)
+	}
 }
 
 func (e *encoder) fail(o *boardpb.Fail) {

@@ -195,6 +195,8 @@ func (x *Txn) AdvanceFollowUps() {
 		x.advanceStart(first)
 	case childrenLeft:
 		x.advanceChildren(first)
+	case piecesLeft:
+		x.sweepPieces(first.Key, x.Lease(first.Key), first.From)
 	case erasingLeft:
 		x.endFollowUp(first)
 	case earlyLeft:

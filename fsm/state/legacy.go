@@ -14,6 +14,9 @@ type leveled interface{ AtLevel(level uint32) bool }
 
 // Rules that ended with level 7.
 
+// progressHasNoPlace tells whether the progress of an attempt lacks a place among the pieces of jobs.
+func progressHasNoPlace(in leveled) bool { return !in.AtLevel(Level7) }
+
 // waitsTakeInRemovedItems tells whether a wait for a pattern records a matching item as missing, if that item is gone by the time
 // that the wait hears of it.
 func waitsTakeInRemovedItems(in leveled) bool { return !in.AtLevel(Level7) }

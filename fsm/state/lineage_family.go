@@ -173,6 +173,7 @@ func (x *Txn) LinkChild(parent, child *boardpb.Lease) bool {
 		// Store the link, because one of feature level 6 would be lost when the item is marked as taken over.
 		x.setParentLink(child, parentLinkOf(child))
 	} else {
+		x.noteJoining(parent, child)
 		x.setParentLink(child, linkTo(parent))
 	}
 	return !closesCircle

@@ -79,6 +79,10 @@ func (b *Board) RoomUses() []*RoomUse {
 		b.AwaitedItems(w.Key, w.Name, "", func(a *boardpb.Awaited) bool { bytes += awaitedBytes(a); return true })
 		return countStep(b.Key(w.Key).NewestHeader().GetAuthor(), w.Key, bytes)
 	})
+	// So do the pieces of its output, which have no author either.
+	pieceTable.all(b.published, func(v *boardpb.StoredPiece) bool {
+		return countStep(b.Key(v.Key).NewestHeader().GetAuthor(), v.Key, pieceBytes(v))
+	})
 	return slices.SortedFunc(maps.Values(uses), func(x, y *RoomUse) int {
 		return cmp.Or(cmp.Compare(y.Bytes, x.Bytes), cmp.Compare(x.Principal, y.Principal), cmp.Compare(x.Namespace, y.Namespace))
 	})

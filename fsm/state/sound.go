@@ -56,6 +56,7 @@ func (b *board) sound() error {
 	s.counts()
 	s.reviews()
 	s.jobSteps()
+	s.pieces()
 	s.jobWaits()
 	s.files()
 	s.must(uploadTable.on(b).len()+storedFileTable.on(b).len() == 0, "it has records of the store of attachments, which belong to a cluster")

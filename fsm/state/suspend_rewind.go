@@ -214,6 +214,7 @@ func (x *Txn) forgetStepsFrom(key, from string, at cut, room *allowance) (next s
 			next = v.Name
 		} else if at.takes(v.Pos, v.Rev) || planted.Bug("M75") { // the bug: the earlier steps go too
 			x.dropStep(id)
+			x.piecesLoseStep(key, v.Name, x.Lease(key).GetGeneration())
 			if !strings.HasPrefix(v.Name, leaseinfo.PostStepPrefix) {
 				names = append(names, strings.Clone(v.Name))
 			}

@@ -34,6 +34,7 @@ type published struct {
 	name     string
 	at       uint64
 	journal  journal.Position
+	outputs  journal.Position
 	head     head
 	settings *boardpb.BoardSettings
 	schema   *Schema
@@ -88,7 +89,7 @@ func (s *State) Publish(last *View) *View {
 
 func (b *board) publish(at uint64) *published {
 	p := newPublished(published{
-		name: b.name, at: at, journal: b.journal.End(), head: b.head, settings: b.settings, schema: b.schema, sum: b.sum, settSum: b.settSum,
+		name: b.name, at: at, journal: b.journal.End(), outputs: b.endOfOutputs(), head: b.head, settings: b.settings, schema: b.schema, sum: b.sum, settSum: b.settSum,
 		changes: b.changes, notes: b.notes, counts: b.counts, memory: b.memory,
 	}, publishedTrees{
 		current: b.current.publish(), authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),

@@ -93,6 +93,9 @@ func (x *Txn) commitLogs(at uint64) {
 		old, _ := logTable.on(x.b).get(ch.key)
 		x.b.logs.follow(old, -1)
 		x.b.logs.follow(ch.v, +1)
+		if ch.v.GetProgressPos() > old.GetProgressPos() {
+			x.b.noteOutput(ch.v.Key)
+		}
 	}
 	x.trimUnlisted(&x.b.logs.unlisted.completed)
 	x.trimUnlisted(&x.b.logs.unlisted.others)
@@ -179,6 +182,7 @@ func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	x.forgetAttemptPosition(old, l)
 	x.markDoubtfulResult(old, l)
 	x.forgetSpentSteps(old, l)
+	x.forgetSpentPieces(old, l)
 	x.forgetRepeatedStep(old, l)
 	forgetRetries(l)
 	// replaced says that the record was deleted, or that an item was posted to the key or removed from it.

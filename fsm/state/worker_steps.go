@@ -123,6 +123,7 @@ func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
 		}
 	}
 	id := jobStepID(l.Key, step.Name)
+	x.piecesFollowStep(l, step)
 	x.dropStep(id)
 	if len(step.Value) > 0 {
 		// Key and Name are slices of id, so they share its memory.
@@ -203,6 +204,7 @@ func (x *Txn) dropSteps(f *boardpb.FollowUp) {
 			next = v.Name
 		} else if v.Generation <= f.Made.GetGeneration() {
 			x.dropStep(id)
+			x.piecesLoseStep(f.Key, v.Name, f.Made.GetGeneration())
 		}
 		return next == ""
 	})

@@ -16,7 +16,7 @@ func (a *api) groups() []group {
 		lockRoutes(), inboxRoutes(),
 		hookRoutes(),
 		keyRoutes(), attachmentRoutes(),
-		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(), stepRoutes(), waitRoutes(),
+		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(), stepRoutes(), waitRoutes(), followRoutes(),
 		eventRoutes(),
 		overviewRoutes(),
 		fileRoutes(),

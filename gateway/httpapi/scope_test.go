@@ -82,7 +82,7 @@ func answersToRed(t *testing.T, level uint32, busy bool) map[string]string {
 			for _, read := range slices.Compact(slices.Sorted(slices.Values(reads[name]))) {
 				line, body, _ := strings.Cut(names.Replace(read), "\n")
 				sleepToNext(100 * time.Millisecond)
-				answer := red.call(0, line, body, "Raftboard-Agent: red")
+				answer := red.call(0, line, body, "Raftboard-Agent: red", acceptJSON)
 				answers[read] = fmt.Sprint(answer.StatusCode, " ", sharedFigures.ReplaceAllString(answer.body, "…"))
 				isAnswered = isAnswered || slices.Contains([]int{200, 403, 409}, answer.StatusCode)
 			}

@@ -80,9 +80,7 @@ func streamEvents(f *feed, snapshot bool) error {
 // EventSource never tries again after a status other than 200. An EventSource is recognized by
 // no-cache, which it sends with every request, or by Last-Event-ID. Other readers get the status.
 func keepReconnecting(q *request, refusal error) error {
-	reconnects := q.r.Header.Get("Last-Event-ID") != "" || q.r.Header.Get("Cache-Control") == "no-cache"
-	status := problem.Status(resultOf(refusal))
-	if !reconnects || status != http.StatusServiceUnavailable && status != http.StatusTooManyRequests {
+	if !needsEmptyStream(q, refusal) {
 		return refusal
 	}
 	if s := (&eventStream{feed: &feed{q: q}}); s.begin() == nil {
@@ -91,16 +89,27 @@ func keepReconnecting(q *request, refusal error) error {
 	return errAnswered
 }
 
+func needsEmptyStream(q *request, refusal error) bool {
+	reconnects := q.r.Header.Get("Last-Event-ID") != "" || q.r.Header.Get("Cache-Control") == "no-cache"
+	status := problem.Status(resultOf(refusal))
+	return reconnects && (status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests)
+}
+
 func (s *eventStream) begin() error {
 	s.begun = true
-	h := s.q.w.Header()
+	return s.q.beginStream()
+}
+
+// beginStream sends the head of a stream. It returns errEnough if the caller has asked only for that.
+func (q *request) beginStream() error {
+	h := q.w.Header()
 	h.Set("Content-Type", mediaEventStream)
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Accel-Buffering", "no")
-	if s.q.r.Method == http.MethodHead {
+	if q.r.Method == http.MethodHead {
 		return errEnough
 	}
-	_, err := s.q.w.Write([]byte("retry: 1000\n\n"))
+	_, err := q.w.Write([]byte("retry: 1000\n\n"))
 	return err
 }
 
@@ -123,7 +132,12 @@ func (s *eventStream) send(ctx context.Context, m *wirepb.WatchResponse, snapsho
 }
 
 func (s *eventStream) write(event, id string, data jsonform.Object) error {
-	text := make([]byte, 0, 512)
+	_, err := s.q.w.Write(appendEvent(make([]byte, 0, 512), event, id, data))
+	return err
+}
+
+// appendEvent appends one server-sent event. Its data takes a single line, so no text in it can end the event.
+func appendEvent(text []byte, event, id string, data jsonform.Object) []byte {
 	if event != "" {
 		text = append(text, "event: "+event+"\n"...)
 	}
@@ -133,8 +147,7 @@ func (s *eventStream) write(event, id string, data jsonform.Object) error {
 	const oneLine = true
 	text = append(text, "data: "...)
 	text = jsonform.AppendJSON(text, data, oneLine)
-	_, err := s.q.w.Write(append(text, "\n\n"...))
-	return err
+	return append(text, "\n\n"...)
 }
 
 // keepAlive sends comment lines to keep the connection open. It ends the stream if this node has lost its

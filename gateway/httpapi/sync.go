@@ -20,7 +20,7 @@ func syncRoutes() group {
 	}
 	maps.Copy(named, workerShapes)
 	return group{name: "sync", about: "One route for a worker. A request carries all that its jobs have ready, and asks for new items.", routes: []route{
-		{method: "POST", path: onBoard + "/sync", id: "sync", summary: "Send results, failures, steps, reports and claims of a worker together",
+		{method: "POST", path: onBoard + "/sync", id: "sync", summary: "Send results, failures, steps, pieces, reports and claims of a worker together",
 			handler: handle(syncWorker), answer: "outcome rev:int renew?:Renew parts:[SyncOutcome] ...WorkerAdvice notices?:[Notice]"},
 	}, shapes: named}
 }
@@ -119,7 +119,7 @@ func (q *request) sendReports(parts []syncPart) error {
 	return err
 }
 
-// runParts runs the endings, steps and claims in one work batch.
+// runParts runs the endings, steps, pieces and claims in one work batch.
 func (q *request) runParts(in *syncInput) error {
 	var ops []*boardpb.WorkStep
 	var riding []lease.Report

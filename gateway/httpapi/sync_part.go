@@ -11,11 +11,12 @@ import (
 
 // A syncPart is one thing that a job has ready. Its members and its outcome are those of the route that does the same alone.
 type syncPart struct {
-	Lease    string       `json:"lease" doc:"The lease of a claim's answer. Give exactly one of complete, fail, release, steps and report with it."`
+	Lease    string       `json:"lease" doc:"The lease of a claim's answer. Give exactly one of complete, fail, release, steps, emit and report with it."`
 	Complete *completion  `json:"complete" doc:"Store a result and mark the item as done."`
 	Fail     *failure     `json:"fail" doc:"Give the item back with a reason, or park it."`
 	Release  *loneRelease `json:"release" doc:"Give the lease back, or postpone the item."`
 	Steps    *stepChanges `json:"steps" doc:"Store and forget steps of the item."`
+	Emit     []piece      `json:"emit" doc:"Send pieces of output to the item's readers: up to 1,024, with 512 KiB together."`
 	Report   *report      `json:"report" doc:"Tell how the attempt is going. Its lease may have ended."`
 
 	Loop  string `json:"loop" doc:"Instead of a lease: the loop of an idle slot, for which the part only claims."`
@@ -49,7 +50,7 @@ func (p *syncPart) prepare(q *request, in *syncInput) {
 
 func (p *syncPart) check(in *syncInput) error {
 	given := 0
-	for _, is := range [...]bool{p.Complete != nil, p.Fail != nil, p.Release != nil, p.Steps != nil, p.Report != nil} {
+	for _, is := range [...]bool{p.Complete != nil, p.Fail != nil, p.Release != nil, p.Steps != nil, p.Emit != nil, p.Report != nil} {
 		if is {
 			given++
 		}
@@ -60,10 +61,10 @@ func (p *syncPart) check(in *syncInput) error {
 	switch {
 	case !onlyClaims && !namesLease:
 		return badRequest("parts", `write it as {"lease":…,"complete":{"result":…}} or {"loop":…,"claim":1}`,
-			"a part needs a lease and one of complete, fail, release, steps and report, or else a loop and a claim")
+			"a part needs a lease and one of complete, fail, release, steps, emit and report, or else a loop and a claim")
 	case p.Claim == 0:
 		return nil
-	case p.Steps != nil || p.Report != nil:
+	case p.Steps != nil || p.Emit != nil || p.Report != nil:
 		return badRequest("claim", "claim with the ending of the lease", "a part that keeps its lease claims nothing")
 	case p.Claim > lease.MaxBatch:
 		return badRequest("claim", "ask for fewer", "a part claims at most %d items, not %d", lease.MaxBatch, p.Claim)
@@ -89,6 +90,9 @@ func (p *syncPart) parse(q *request, in *syncInput) error {
 		return p.setNews(q.parseReport("report.", h, p.Report))
 	case p.Steps != nil:
 		return p.parseSteps(h)
+	case p.Emit != nil:
+		p.ops = []*boardpb.WorkStep{{Loop: h.Loop, Op: &boardpb.WorkStep_Emit{Emit: emitOf(h, p.Emit)}}}
+		return nil
 	}
 	return p.parseEnding(q, in, h)
 }

@@ -14,7 +14,7 @@ import (
 
 // An Outcome is what became of one operation of a work batch.
 type Outcome struct {
-	Result *boardpb.Result // of the ending or the saved steps; nil if the operation only claims
+	Result *boardpb.Result // of the ending, the saved steps or the pieces; nil if the operation only claims
 	Claim  *boardpb.Result // of the claim: a grant, the outcome timeout or a refusal; nil if nothing was to be claimed
 	Grant  *Grant          // the item, if the caller holds it now
 }
@@ -144,6 +144,8 @@ func leaseOf(op *boardpb.WorkStep) onLease {
 		return o.Fail
 	case *boardpb.WorkStep_Release:
 		return o.Release
+	case *boardpb.WorkStep_Emit:
+		return o.Emit
 	}
 	return op.GetStoreSteps()
 }

@@ -91,6 +91,8 @@ func armOf(step *boardpb.WorkStep) any {
 		return (*boardpb.Command_ClaimNext)(nil)
 	case *boardpb.WorkStep_StoreSteps:
 		return (*boardpb.Command_StoreSteps)(nil)
+	case *boardpb.WorkStep_Emit:
+		return (*boardpb.Command_Emit)(nil)
 	}
 	return nil
 }

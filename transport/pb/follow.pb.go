@@ -11,6 +11,7 @@ package wirepb
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	pb "raftboard/fsm/pb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -23,9 +24,74 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type FollowEvent_Kind int32
+
+const (
+	FollowEvent_KIND_UNSPECIFIED FollowEvent_Kind = 0
+	FollowEvent_KIND_STATE       FollowEvent_Kind = 1
+	FollowEvent_KIND_PROGRESS    FollowEvent_Kind = 2
+	FollowEvent_KIND_PIECE       FollowEvent_Kind = 3
+	FollowEvent_KIND_RESET       FollowEvent_Kind = 4 // the earlier pieces and gaps of this key and step no longer count
+	FollowEvent_KIND_GAP         FollowEvent_Kind = 5 // pieces of this key and step are missing here
+	FollowEvent_KIND_END         FollowEvent_Kind = 6
+)
+
+// Enum value maps for FollowEvent_Kind.
+var (
+	FollowEvent_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "KIND_STATE",
+		2: "KIND_PROGRESS",
+		3: "KIND_PIECE",
+		4: "KIND_RESET",
+		5: "KIND_GAP",
+		6: "KIND_END",
+	}
+	FollowEvent_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED": 0,
+		"KIND_STATE":       1,
+		"KIND_PROGRESS":    2,
+		"KIND_PIECE":       3,
+		"KIND_RESET":       4,
+		"KIND_GAP":         5,
+		"KIND_END":         6,
+	}
+)
+
+func (x FollowEvent_Kind) Enum() *FollowEvent_Kind {
+	p := new(FollowEvent_Kind)
+	*p = x
+	return p
+}
+
+func (x FollowEvent_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FollowEvent_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_transport_pb_follow_proto_enumTypes[0].Descriptor()
+}
+
+func (FollowEvent_Kind) Type() protoreflect.EnumType {
+	return &file_transport_pb_follow_proto_enumTypes[0]
+}
+
+func (x FollowEvent_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FollowEvent_Kind.Descriptor instead.
+func (FollowEvent_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_transport_pb_follow_proto_rawDescGZIP(), []int{2, 0}
+}
+
+// FollowQuery reads the next events of an item (feature level 7).
 type FollowQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Children      bool                   `protobuf:"varint,2,opt,name=children,proto3" json:"children,omitempty"`           // also those of its descendants, as far as the caller's token reaches
+	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`                  // the cursor of an event; "" begins with what the board has
+	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"` // how long the node may wait for a first event
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -67,8 +133,31 @@ func (x *FollowQuery) GetKey() string {
 	return ""
 }
 
+func (x *FollowQuery) GetChildren() bool {
+	if x != nil {
+		return x.Children
+	}
+	return false
+}
+
+func (x *FollowQuery) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *FollowQuery) GetWaitMs() int64 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
 type FollowAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Events        []*FollowEvent         `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	Ended         bool                   `protobuf:"varint,2,opt,name=ended,proto3" json:"ended,omitempty"` // the last event is the end of the followed item
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -103,14 +192,173 @@ func (*FollowAnswer) Descriptor() ([]byte, []int) {
 	return file_transport_pb_follow_proto_rawDescGZIP(), []int{1}
 }
 
+func (x *FollowAnswer) GetEvents() []*FollowEvent {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+func (x *FollowAnswer) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
+type FollowEvent struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          FollowEvent_Kind       `protobuf:"varint,1,opt,name=kind,proto3,enum=raftboard.v1.FollowEvent_Kind" json:"kind,omitempty"`
+	Cursor        string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"` // goes on behind this event, on any node
+	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	State         pb.ItemStatus          `protobuf:"varint,4,opt,name=state,proto3,enum=raftboard.board.v1.ItemStatus" json:"state,omitempty"` // state; end: done, parked or cancelled
+	Progress      string                 `protobuf:"bytes,5,opt,name=progress,proto3" json:"progress,omitempty"`
+	Step          string                 `protobuf:"bytes,6,opt,name=step,proto3" json:"step,omitempty"`                                 // piece, reset, gap; "" outside steps
+	Value         []byte                 `protobuf:"bytes,7,opt,name=value,proto3" json:"value,omitempty"`                               // piece: JSON
+	Reason        string                 `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`                             // gap; end, unless it is done
+	Result        []byte                 `protobuf:"bytes,9,opt,name=result,proto3" json:"result,omitempty"`                             // end: JSON
+	ResultGone    bool                   `protobuf:"varint,10,opt,name=result_gone,json=resultGone,proto3" json:"result_gone,omitempty"` // end: it is done, but the board no longer has its result, or the caller may not read that
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FollowEvent) Reset() {
+	*x = FollowEvent{}
+	mi := &file_transport_pb_follow_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FollowEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FollowEvent) ProtoMessage() {}
+
+func (x *FollowEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_follow_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FollowEvent.ProtoReflect.Descriptor instead.
+func (*FollowEvent) Descriptor() ([]byte, []int) {
+	return file_transport_pb_follow_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *FollowEvent) GetKind() FollowEvent_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return FollowEvent_KIND_UNSPECIFIED
+}
+
+func (x *FollowEvent) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+func (x *FollowEvent) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *FollowEvent) GetState() pb.ItemStatus {
+	if x != nil {
+		return x.State
+	}
+	return pb.ItemStatus(0)
+}
+
+func (x *FollowEvent) GetProgress() string {
+	if x != nil {
+		return x.Progress
+	}
+	return ""
+}
+
+func (x *FollowEvent) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *FollowEvent) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *FollowEvent) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *FollowEvent) GetResult() []byte {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *FollowEvent) GetResultGone() bool {
+	if x != nil {
+		return x.ResultGone
+	}
+	return false
+}
+
 var File_transport_pb_follow_proto protoreflect.FileDescriptor
 
 const file_transport_pb_follow_proto_rawDesc = "" +
 	"\n" +
-	"\x19transport/pb/follow.proto\x12\fraftboard.v1\"\x1f\n" +
+	"\x19transport/pb/follow.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\"j\n" +
 	"\vFollowQuery\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"\x0e\n" +
-	"\fFollowAnswerB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
+	"\bchildren\x18\x02 \x01(\bR\bchildren\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x17\n" +
+	"\await_ms\x18\x04 \x01(\x03R\x06waitMs\"W\n" +
+	"\fFollowAnswer\x121\n" +
+	"\x06events\x18\x01 \x03(\v2\x19.raftboard.v1.FollowEventR\x06events\x12\x14\n" +
+	"\x05ended\x18\x02 \x01(\bR\x05ended\"\xb5\x03\n" +
+	"\vFollowEvent\x122\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1e.raftboard.v1.FollowEvent.KindR\x04kind\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x124\n" +
+	"\x05state\x18\x04 \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x05state\x12\x1a\n" +
+	"\bprogress\x18\x05 \x01(\tR\bprogress\x12\x12\n" +
+	"\x04step\x18\x06 \x01(\tR\x04step\x12\x14\n" +
+	"\x05value\x18\a \x01(\fR\x05value\x12\x16\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12\x16\n" +
+	"\x06result\x18\t \x01(\fR\x06result\x12\x1f\n" +
+	"\vresult_gone\x18\n" +
+	" \x01(\bR\n" +
+	"resultGone\"{\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0e\n" +
+	"\n" +
+	"KIND_STATE\x10\x01\x12\x11\n" +
+	"\rKIND_PROGRESS\x10\x02\x12\x0e\n" +
+	"\n" +
+	"KIND_PIECE\x10\x03\x12\x0e\n" +
+	"\n" +
+	"KIND_RESET\x10\x04\x12\f\n" +
+	"\bKIND_GAP\x10\x05\x12\f\n" +
+	"\bKIND_END\x10\x06B\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_follow_proto_rawDescOnce sync.Once
@@ -124,17 +372,24 @@ func file_transport_pb_follow_proto_rawDescGZIP() []byte {
 	return file_transport_pb_follow_proto_rawDescData
 }
 
-var file_transport_pb_follow_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_transport_pb_follow_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_transport_pb_follow_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_transport_pb_follow_proto_goTypes = []any{
-	(*FollowQuery)(nil),  // 0: raftboard.v1.FollowQuery
-	(*FollowAnswer)(nil), // 1: raftboard.v1.FollowAnswer
+	(FollowEvent_Kind)(0), // 0: raftboard.v1.FollowEvent.Kind
+	(*FollowQuery)(nil),   // 1: raftboard.v1.FollowQuery
+	(*FollowAnswer)(nil),  // 2: raftboard.v1.FollowAnswer
+	(*FollowEvent)(nil),   // 3: raftboard.v1.FollowEvent
+	(pb.ItemStatus)(0),    // 4: raftboard.board.v1.ItemStatus
 }
 var file_transport_pb_follow_proto_depIdxs = []int32{
-	0, // [0:0] is the sub-list for method output_type
-	0, // [0:0] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	3, // 0: raftboard.v1.FollowAnswer.events:type_name -> raftboard.v1.FollowEvent
+	0, // 1: raftboard.v1.FollowEvent.kind:type_name -> raftboard.v1.FollowEvent.Kind
+	4, // 2: raftboard.v1.FollowEvent.state:type_name -> raftboard.board.v1.ItemStatus
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_follow_proto_init() }
@@ -147,13 +402,14 @@ func file_transport_pb_follow_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_follow_proto_rawDesc), len(file_transport_pb_follow_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   2,
+			NumEnums:      1,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
 		GoTypes:           file_transport_pb_follow_proto_goTypes,
 		DependencyIndexes: file_transport_pb_follow_proto_depIdxs,
+		EnumInfos:         file_transport_pb_follow_proto_enumTypes,
 		MessageInfos:      file_transport_pb_follow_proto_msgTypes,
 	}.Build()
 	File_transport_pb_follow_proto = out.File

@@ -1567,6 +1567,19 @@ export type Run = {
   removed?: number;
 };
 
+export type RunEvent = {
+  kind: string;
+  cursor: string;
+  key: string;
+  progress?: string;
+  reason?: string;
+  result?: unknown;
+  result_gone?: boolean;
+  state?: string;
+  step?: string;
+  value?: unknown;
+};
+
 export type Scrub = {
   scrub_point: number;
   pending: PendingScrub[];
@@ -2208,6 +2221,8 @@ export interface Answers {
     claim?: NextClaim;
     renew?: Renew;
   };
+  /** POST /v1/boards/{board}/claims/{lease}/emit */
+  emit: Result;
   /** POST /v1/boards/{board}/claims/{lease}/fail */
   failClaim: Result;
   /** POST /v1/boards/{board}/claims/{lease}/failed-files */
@@ -2301,6 +2316,10 @@ export interface Answers {
     searched: number;
     left_out: string[];
     unmatched?: string[];
+  };
+  /** GET /v1/boards/{board}/follow/{key} */
+  follow: {
+    events: RunEvent[];
   };
   /** GET /v1/boards/{board}/forecast */
   getForecast: {

@@ -70,7 +70,7 @@ func unwrittenNamespace(schema *state.Schema, request *wirepb.ReadRequest, key s
 func readsOneKey(request *wirepb.ReadRequest) bool {
 	switch request.Query.(type) {
 	case *wirepb.ReadRequest_Get, *wirepb.ReadRequest_History, *wirepb.ReadRequest_Content, *wirepb.ReadRequest_Why,
-		*wirepb.ReadRequest_Trace, *wirepb.ReadRequest_WhoRead, *wirepb.ReadRequest_Attachments:
+		*wirepb.ReadRequest_Trace, *wirepb.ReadRequest_WhoRead, *wirepb.ReadRequest_Attachments, *wirepb.ReadRequest_Follow:
 		return true
 	}
 	return false

@@ -61,6 +61,8 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 		return readReview(b, actor, q.Review, answer)
 	case *wirepb.ReadRequest_Steps:
 		return readSteps(b, q.Steps, answer)
+	case *wirepb.ReadRequest_Follow:
+		return readFollow(b, actor, request, answer)
 	case *wirepb.ReadRequest_Waits:
 		return readWaits(b, q.Waits, answer)
 	case *wirepb.ReadRequest_Logs:

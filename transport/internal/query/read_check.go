@@ -126,7 +126,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results,
 		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast,
 		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs, *wirepb.ReadRequest_Runs, *wirepb.ReadRequest_Review, *wirepb.ReadRequest_Steps,
-		*wirepb.ReadRequest_Waits, *wirepb.ReadRequest_Tree, *wirepb.ReadRequest_Advice:
+		*wirepb.ReadRequest_Waits, *wirepb.ReadRequest_Tree, *wirepb.ReadRequest_Advice, *wirepb.ReadRequest_Follow:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE

@@ -42,6 +42,8 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(keyOfFiles(q.Attachments))
 	case *wirepb.ReadRequest_Steps:
 		return keys(q.Steps.GetKey())
+	case *wirepb.ReadRequest_Follow:
+		return keys(q.Follow.GetKey())
 	case *wirepb.ReadRequest_Waits:
 		// These two lists need no particular key, because they leave out what the caller may not see.
 		if list := q.Waits.GetList(); list == wirepb.WaitsQuery_LIST_ASKED || list == wirepb.WaitsQuery_LIST_LEFT {

@@ -54,7 +54,7 @@ func readInbox(b *state.Board, actor *boardpb.Actor, request *wirepb.InboxQuery,
 
 // WaitOf is how many milliseconds a read of an inbox or of news may wait for something to arrive.
 func WaitOf(request *wirepb.ReadRequest) int64 {
-	return request.GetInbox().GetWaitMs() + request.GetNews().GetWaitMs()
+	return request.GetInbox().GetWaitMs() + request.GetNews().GetWaitMs() + request.GetFollow().GetWaitMs()
 }
 
 // WorthAnswering tells whether a waiting read of an inbox or of news would get anything from this View, be it only a refusal. It

@@ -137,8 +137,17 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 			h.Incarnation = b.Incarnation()
 		}
 	}
+	if o := c.GetEmit(); o != nil {
+		return s.askHookAboutPieces(ctx, e, o)
+	}
+	h.Rejected, busy = s.verdictOn(ctx, e)
+	return h, busy
+}
+
+// verdictOn returns the hook's reason to reject a write, or "". It returns a refusal instead if the hook is too busy to be asked.
+func (s *Service) verdictOn(ctx context.Context, e *Exchange) (rejected string, busy *boardpb.Result) {
 	if busy := s.hookTurns.take(ctx); busy != nil {
-		return nil, busy
+		return "", busy
 	}
 	defer s.hookTurns.release()
 	ctx, cancel := hookContext(ctx)
@@ -148,11 +157,10 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 		err = ctx.Err() // it took too long, whatever it says
 	}
 	if err != nil {
-		s.logger.Warn("a hook failed, so a write is refused", "board", c.Board, "by", c.Actor.Principal, "operation", e.Operation, "error", err)
+		s.logger.Warn("a hook failed, so a write is refused", "board", e.Board, "by", e.Actor.Principal, "operation", e.Operation, "error", err)
 		why = "what applies the rules of this node failed or took too long, so nothing was written: the node's log says why"
 	}
-	h.Rejected = refusal.Clip(strings.Join(strings.Fields(strings.ToValidUTF8(why, "")), " "), state.MaxText)
-	return h, nil
+	return refusal.Clip(strings.Join(strings.Fields(strings.ToValidUTF8(why, "")), " "), state.MaxText), nil
 }
 
 // editsFile tells whether a command changes a part of a file. A hook cannot judge that within a txn, because the resulting text

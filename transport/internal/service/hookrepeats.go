@@ -39,7 +39,8 @@ type keptVerdicts struct {
 // sumOfWork returns the sum of a worker's command that a repeat of its request would send again, or else nil.
 func sumOfWork(c *boardpb.Command) *commandSum {
 	switch c.Op.(type) {
-	case *boardpb.Command_WorkBatch, *boardpb.Command_Complete, *boardpb.Command_Fail, *boardpb.Command_Release, *boardpb.Command_StoreSteps:
+	case *boardpb.Command_WorkBatch, *boardpb.Command_Complete, *boardpb.Command_Fail, *boardpb.Command_Release, *boardpb.Command_StoreSteps,
+		*boardpb.Command_Emit:
 	default:
 		return nil
 	}

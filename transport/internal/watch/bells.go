@@ -108,6 +108,7 @@ func (s *Hub) Run(ctx context.Context, n *node.Node) {
 	for {
 		changed := n.Changed()
 		s.Member.UpdateRoster(n.View())
+		s.followers.ringMoved(n.View())
 		for _, bell := range s.bells.collectMoved(n.View()) {
 			runtime.Gosched()
 			bell.ring()

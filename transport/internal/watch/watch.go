@@ -47,6 +47,7 @@ type Hub struct {
 	AnyKey   bool         // a first write declares its namespace
 
 	bells      bells
+	followers  followers
 	eventCache eventCache
 }
 
