@@ -67,6 +67,8 @@ type sharing struct {
 	lastSent  time.Time // when inFlight last rose
 	gathering *sharedBatch
 	buffers   sync.Pool // of *[]byte, for the steps of a batch
+
+	pieces pieceSender // what jobs emit goes in batches of its own, by the clock
 }
 
 // flight stands for calls that were counted as in flight together. In a later era, they no longer count.

@@ -52,6 +52,8 @@ type Lease struct {
 
 	posts steps.PostCounter
 
+	outbox atomic.Pointer[outbox] // nil until the job emits
+
 	stepsInPlay atomic.Int64             // the steps that run now, and those that were skipped
 	budgeted    atomic.Pointer[[]string] // the counts that have a budget, once the board was asked
 	hasOutputs  atomic.Bool              // the job has uploaded files for its result

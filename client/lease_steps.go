@@ -133,7 +133,7 @@ func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn
 	}
 	earlier := s.findKept()
 	if earlier == nil {
-		return s.computeAndStore(ctx, call, fn)
+		return s.computeAndStore(ctx, call, use, fn)
 	}
 	defer func() {
 		if source == storedNow {
@@ -147,11 +147,11 @@ func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn
 			return earlier, storedNow, nil
 		}
 	}
-	return s.computeAndStore(ctx, call, fn)
+	return s.computeAndStore(ctx, call, use, fn)
 }
 
-func (s jobStep) computeAndStore(ctx context.Context, call steps.Call, fn stepFunc) ([]byte, stepSource, error) {
-	result, err := s.compute(ctx, fn)
+func (s jobStep) computeAndStore(ctx context.Context, call steps.Call, use steps.Use, fn stepFunc) ([]byte, stepSource, error) {
+	result, err := s.computeWithPieces(ctx, call, use, fn)
 	if err != nil || call.Shared() {
 		return result, unstored, err
 	}
@@ -258,6 +258,9 @@ func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
 	defer release()
 	op.Key, op.Generation = s.ref.GetKey(), s.ref.GetGeneration()
 	return s.insist(ctx, func() error {
+		if err := s.flushPieces(parting); err != nil {
+			return err
+		}
 		totals, answered := s.unsentCounts()
 		defer answered()
 		cmd := &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: attemptinfo.CountsReport(s.ref, totals)}

@@ -162,6 +162,9 @@ func (w jobWait) ask(ctx context.Context, op *boardpb.WaitFor) (suspended bool, 
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+		if err := w.flushPieces(ctx); err != nil {
+			return err
+		}
 		totals, answered := w.unsentCounts()
 		defer answered()
 		cmd := &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: op}, WithReport: attemptinfo.CountsReport(w.ref, totals)}

@@ -58,7 +58,7 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 	n := 0
 	for _, c := range leaves(testApp().root()) {
 		name := strings.TrimPrefix(c.CommandPath(), "raftboard ")
-		if offline(name) || name == "progress" || name == "step" { // they warn or wait, so that an outage fails no job
+		if offline(name) || name == "progress" || name == "emit" || name == "step" { // they warn or wait, so that an outage fails no job
 			continue
 		}
 		if name == "tree-changes" { // it asks only git

@@ -17,6 +17,9 @@ const KeptPrefix = "__kept__/"
 // ErrJobFailed refuses a step that would begin after its job has failed.
 var ErrJobFailed = errors.New("its job has already failed")
 
+// ErrNotStored is how a step's function says that it has done its work, but that its result must not be stored.
+var ErrNotStored = errors.New("is not stored")
+
 // Ledger keeps the names of the steps that one attempt has called.
 type Ledger interface {
 	// Begin notes a call of the step with this name. The caller must call End and then Close on the returned Call.

@@ -92,7 +92,7 @@ func sections(root *cobra.Command) (all []section) {
 		{"Steer the work in a queue", "answer cancel failures retry accept edit queue purge"},
 		{"Read and write keys", "get set mutate list delete erase txn watch history diff dump"},
 		{"Connect an agent", "mcp agent-prompt view tool"},
-		{"Hold a lease from a script", "run claim complete fail release heartbeat loop needs progress step steps"},
+		{"Hold a lease from a script", "run claim complete fail release heartbeat loop needs progress emit step steps"},
 		{"Send messages and lock files", "who send inbox lock unlock locks"},
 		{"Coordinate a team of agents", "transcript files phase wait member execution"},
 		{"Manage boards", "board schema stats"},

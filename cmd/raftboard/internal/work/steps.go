@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os/exec"
 	"slices"
 	"strings"
@@ -33,6 +34,7 @@ import (
 
 func (a *app) stepCommand() *cobra.Command {
 	var c *cobra.Command
+	var emits bool
 	wait := &stepWait{app: a}
 	c = cli.Leaf(cli.Verb{Use: "step NAME -- CMD [ARG...] | step NAME --wait-for KEY…|--sleep DURATION",
 		Short: "Run a part of a job only once, or let the job wait without holding a slot",
@@ -64,7 +66,9 @@ raftboard post claims/nap 1
 raftboard work claims/nap --until-empty -- raftboard step rest --sleep 1s`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
-			if wait.isWanted() {
+			if wait.isWanted() && emits {
+				return exitcode.Usagef("leave out --emit", "--emit sends the output of a command, and a wait has none")
+			} else if wait.isWanted() {
 				return wait.run(ctx, c, args)
 			}
 			if c.ArgsLenAtDash() != 1 || len(args) < 2 {
@@ -78,8 +82,9 @@ raftboard work claims/nap --until-empty -- raftboard step rest --sleep 1s`,
 			if err := a.dialForJob(); err != nil {
 				return err
 			}
-			return a.step(a.explainingDelays(ctx, args[0]), held.Attach(a.remote.Conn, a.g.Board), held, args[0], args[1:])
+			return a.step(a.explainingDelays(ctx, args[0]), held.Attach(a.remote.Conn, a.g.Board), held, args[0], args[1:], emits)
 		}})
+	c.Flags().BoolVar(&emits, "emit", false, "also send what CMD prints, as it comes, to those who follow the item")
 	wait.declare(c)
 	return c
 }
@@ -107,8 +112,8 @@ func (a *app) dialForJob() error {
 }
 
 // step runs argv as the step with this name, unless the board already has that step's output. Either way it prints the
-// output.
-func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) (err error) {
+// output. If emits is set, the output of a command that runs also goes to the item's readers.
+func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string, emits bool) (err error) {
 	attempt := a.attemptOfStep(held)
 	attempt.Command = commandOfStep(argv)
 	if attempt.Ledger, err = ledgerOf(held); err != nil {
@@ -128,8 +133,18 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) (_ []byte, err error) {
 		before := filesOfJob()
 		ran = true
-		if printed, output, err = a.outputOfStep(ctx, name, argv); err == nil && !slices.Equal(before, filesOfJob()) {
+		readers, allSent := io.Discard, func() bool { return true }
+		if emits {
+			readers, allSent = a.readersOfStep(ctx, loop, held)
+		}
+		printed, output, err = a.outputOfStep(ctx, name, argv, readers)
+		readersHaveAll := allSent()
+		if err == nil && !slices.Equal(before, filesOfJob()) {
 			return nil, errChangedFiles
+		}
+		// A step is stored only after its pieces.
+		if err == nil && !readersHaveAll {
+			return nil, context.Cause(ctx)
 		}
 		// Save a copy of the output, which the worker stores if an outage makes it stop the job. An error here is ignored:
 		// without the copy, the step is still stored unless an outage outlasts the lease.
@@ -186,7 +201,7 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 
 var (
 	errUnfitOutput  = errors.New("write it to a file of the result instead, and then retry the item")
-	errChangedFiles = errors.New("is not stored, because the job's files changed while it ran")
+	errChangedFiles = fmt.Errorf("%w, because the job's files changed while it ran", steps.ErrNotStored)
 )
 
 var inCache = lazyregexp.New(`(^|/)(__pycache__|\.\w*cache)/`) // constant: matches files in caches, which tools fill again by themselves
@@ -199,8 +214,8 @@ func filesOfJob() []job.File {
 }
 
 // outputOfStep runs a step's command, and returns its output as the JSON to store. printed is that output as it came, if the command
-// has succeeded. It leaves stopping the command to the worker, which signals all processes of its job.
-func (a *app) outputOfStep(ctx context.Context, name string, argv []string) (printed, value []byte, _ error) {
+// has succeeded, and readers get it meanwhile. It leaves stopping the command to the worker, which signals all processes of its job.
+func (a *app) outputOfStep(ctx context.Context, name string, argv []string, readers io.Writer) (printed, value []byte, _ error) {
 	if _, err := program.Find(argv...); err != nil {
 		return nil, nil, &exitcode.Error{Status: exitcode.Other, Msg: err.Error(), Hint: a.g.Mask(program.Advise(argv, err))}
 	}
@@ -210,7 +225,7 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) (pri
 	hadInput := a.hasInputLeft()
 	cmd := program.Command(argv...)
 	cmd.Env = append(cmd.Environ(), steps.StepVariable+"="+name)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.console.Stdin, &out, a.console.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.console.Stdin, io.MultiWriter(&out, readers), a.console.Stderr
 	cmd.WaitDelay = 2 * time.Second
 	err := job.AsExitError(starter.Run(context.WithoutCancel(ctx), cmd))
 	exit, failed := errors.AsType[*job.ExitError](err)

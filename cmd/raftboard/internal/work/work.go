@@ -36,7 +36,7 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
 	return []*cobra.Command{a.workerCommand(), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
 		a.completeCommand(), a.failCommand(), remote.NotingNested(a.claimsCommand()),
-		a.loopCommand(), a.runCommand(), a.progressCommand(), a.stepCommand(), a.stepsCommand(), a.landingCommand(),
+		a.loopCommand(), a.runCommand(), a.progressCommand(), a.emitCommand(), a.stepCommand(), a.stepsCommand(), a.landingCommand(),
 		a.waitsCommand(), a.answerCommand(), a.treeChangesCommand()}
 }
 

@@ -1,0 +1,194 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	// maxUnsentBytes bounds the pieces of one lease that the board has not answered for. Beyond it, Emit waits.
+	maxUnsentBytes = 4 << 20
+	// pieceExtra is what a piece costs besides its value and its step's name, so that the bound also holds for tiny ones.
+	pieceExtra = 64
+)
+
+// outbox has the pieces of one lease on their way to the board. Only one part of them is in flight at a time, which keeps their order.
+// The methods reset and flush do nothing on a nil outbox, which is what a job has that emits nothing.
+type outbox struct {
+	lease *Lease
+
+	mu       sync.Mutex
+	waiting  []*boardpb.Piece
+	inFlight []*boardpb.Piece
+	isListed bool            // the board's pieceSender knows of it, or has a part in flight
+	bytes    int             // of the waiting pieces and those in flight
+	added    uint64          // counts the pieces, with joined ones as one
+	answered uint64          // how many of those the board has answered for
+	awaited  uint64          // the most that a flush waits for
+	emitted  map[string]bool // the steps that have pieces since their last reset
+	refused  error           // for the next Emit
+	changed  chan struct{}   // closed at the next answer; nil while nobody listens
+}
+
+// openOutbox makes the outbox at its first use, so that a job without pieces pays nothing for it.
+func (l *Lease) openOutbox() *outbox {
+	if l.outbox.Load() == nil {
+		l.outbox.CompareAndSwap(nil, &outbox{lease: l, emitted: map[string]bool{}})
+	}
+	return l.outbox.Load()
+}
+
+func sizeOfPiece(p *boardpb.Piece) int { return len(p.Value) + len(p.Step) + pieceExtra }
+
+// add takes a copy of a value that has been checked.
+func (o *outbox) add(ctx context.Context, step string, value []byte) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err := o.await(ctx, func() bool { return o.bytes < maxUnsentBytes }); err != nil {
+		return fmt.Errorf("the piece was not sent, because the board has not yet taken the earlier ones: %w", err)
+	}
+	if refused := o.refused; refused != nil {
+		o.refused = nil
+		return fmt.Errorf("the piece was not sent, because the board has refused earlier ones: %w", refused)
+	}
+	o.emitted[step] = true
+	if value = bytes.TrimSpace(value); !o.join(step, value) {
+		o.push(&boardpb.Piece{Step: step, Value: bytes.Clone(value)})
+	}
+	return nil
+}
+
+// join adds a string to the last waiting piece, if that is a string of the same step and has room for it.
+func (o *outbox) join(step string, value []byte) bool {
+	if len(o.waiting) == 0 {
+		return false
+	}
+	last := o.waiting[len(o.waiting)-1]
+	areStrings := !last.Resets && last.Value[0] == '"' && value[0] == '"'
+	if !areStrings || last.Step != step || len(last.Value)+len(value) > boardpb.MaxPieceBytes {
+		return false
+	}
+	last.Value = append(last.Value[:len(last.Value)-1], value[1:]...) // without the two quotes between them
+	o.bytes += len(value) - 2
+	return true
+}
+
+func (o *outbox) push(p *boardpb.Piece) {
+	o.waiting = append(o.waiting, p)
+	o.bytes += sizeOfPiece(p)
+	o.added++
+	if !o.isListed {
+		o.isListed = true
+		o.lease.loop.b.sendPiecesSoon(o)
+	}
+}
+
+// reset tells the readers to drop the pieces of a step, if it has any.
+func (o *outbox) reset(step string) {
+	if o == nil {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.emitted[step] {
+		delete(o.emitted, step)
+		o.push(&boardpb.Piece{Step: step, Resets: true})
+	}
+}
+
+// flush returns once the board has answered for the pieces so far, even if it has refused them. It fails as a call does that gets no
+// answer, and the pieces then stay on their way.
+func (o *outbox) flush(ctx context.Context) error {
+	if o == nil {
+		return nil
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	goal := o.added
+	if o.answered == goal {
+		return nil
+	}
+	o.awaited = goal
+	b := o.lease.loop.b
+	if o.inFlight == nil {
+		b.sendPiecesNow()
+	}
+	ctx, cancel := b.c.withCallTimeout(ctx)
+	defer cancel()
+	if err := o.await(ctx, func() bool { return o.answered >= goal }); err != nil {
+		return unanswered(boardpb.Proposed_PROPOSED_NO, err, "the board has not yet taken the pieces that %s has emitted", o.lease.Key())
+	}
+	return nil
+}
+
+// await is called with o.mu held, and releases it while it blocks.
+func (o *outbox) await(ctx context.Context, ready func() bool) (err error) {
+	for !ready() {
+		if err != nil {
+			return err
+		}
+		if o.changed == nil {
+			o.changed = make(chan struct{})
+		}
+		changed := o.changed
+		o.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			err = context.Cause(ctx)
+		case <-o.lease.loop.c.ctx.Done():
+			err = ErrClosed
+		}
+		o.mu.Lock()
+	}
+	return nil
+}
+
+// take puts as many pieces in flight as fit into one Emit. The caller must pass the board's answer to settle.
+func (o *outbox) take() *boardpb.WorkStep {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	n := 0
+	for size := 0; n < min(len(o.waiting), boardpb.MaxPiecesAtOnce); n++ {
+		if size += sizeOfPiece(o.waiting[n]); size > boardpb.MaxEmitBytes && n > 0 {
+			break
+		}
+	}
+	o.inFlight = slices.Clone(o.waiting[:n])
+	o.waiting = slices.Delete(o.waiting, 0, n)
+	op := &boardpb.Emit{Key: o.lease.Key(), Generation: o.lease.Generation(), Pieces: o.inFlight}
+	return &boardpb.WorkStep{Loop: o.lease.loop.id, Op: &boardpb.WorkStep_Emit{Emit: op}}
+}
+
+// settle ends the flight that take began, and has the next one sent.
+func (o *outbox) settle(res *boardpb.Result) {
+	o.lease.loop.answeredInBatch(res)
+	_, refused := refusal(res)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.refused == nil {
+		o.refused = refused
+	}
+	for _, p := range o.inFlight {
+		o.bytes -= sizeOfPiece(p)
+	}
+	o.answered += uint64(len(o.inFlight))
+	o.inFlight = nil
+	if o.changed != nil {
+		close(o.changed)
+		o.changed = nil
+	}
+	if o.isListed = len(o.waiting) > 0; !o.isListed {
+		return
+	}
+	b := o.lease.loop.b
+	b.sendPiecesSoon(o)
+	if hasFullPart := o.bytes >= boardpb.MaxEmitBytes || len(o.waiting) >= boardpb.MaxPiecesAtOnce; hasFullPart || o.answered < o.awaited {
+		b.sendPiecesNow()
+	}
+}

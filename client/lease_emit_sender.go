@@ -1,0 +1,78 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// holdPieces is how long pieces wait for others. So the jobs of a Board take at most 40 commits a second for theirs,
+// besides one for each step or ending that must follow its pieces.
+const holdPieces = 25 * time.Millisecond
+
+// pieceSender gathers the outboxes of a Board's leases into work batches.
+type pieceSender struct {
+	mu    sync.Mutex
+	due   []*outbox   // they have waiting pieces, and none in flight
+	timer *time.Timer // set while any is due
+}
+
+func (b *Board) sendPiecesSoon(o *outbox) {
+	s := &b.sharing.pieces
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.due = append(s.due, o)
+	if s.timer == nil {
+		s.timer = time.AfterFunc(holdPieces, b.sendPiecesNow)
+	}
+}
+
+// sendPiecesNow starts a batch for all outboxes that are due. It does not block.
+func (b *Board) sendPiecesNow() {
+	s := &b.sharing.pieces
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.timer == nil {
+		return
+	}
+	s.timer.Stop()
+	due := s.due
+	s.due, s.timer = nil, nil
+	b.c.start(func() { b.sendPieces(due) })
+}
+
+func (b *Board) sendPieces(due []*outbox) {
+	parts := make([]*boardpb.WorkStep, len(due))
+	for i, o := range due {
+		parts[i] = o.take()
+	}
+	results := b.c.repeatUntilAnswered(b.c.ctx, func(ctx context.Context) []*boardpb.Result { return b.DoForLoops(ctx, parts) })
+	for i, o := range due {
+		o.settle(results[i])
+	}
+}
+
+// repeatUntilAnswered calls send under one idempotency key, until the board has decided on each of its commands, or ctx ends.
+// Giving up earlier would lose pieces, and another key could double them.
+func (c *Client) repeatUntilAnswered(ctx context.Context, send func(context.Context) []*boardpb.Result) []*boardpb.Result {
+	key, release := c.ReserveKey()
+	defer release()
+	for n := 0; ; n++ {
+		results := send(WithIdempotencyKey(ctx, key))
+		if !slices.ContainsFunc(results, isUndecided) || c.rest(ctx, backoff(n, 50*time.Millisecond, time.Second)) != nil {
+			return results
+		}
+	}
+}
+
+// isUndecided tells a missing answer, and the refusals that pass and that the board does not remember under the command's key.
+func isUndecided(res *boardpb.Result) bool {
+	switch res.Code {
+	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
+		return true
+	}
+	return false
+}

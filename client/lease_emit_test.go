@@ -1,0 +1,214 @@
+//go:build medium || long
+
+package client_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// reading is what a reader has of an item when it ends.
+type reading struct {
+	texts                map[string]string // by step; a value that is no string stands as its JSON
+	pieces, resets, gaps int
+}
+
+// follow starts a reader, and returns a function that waits for its end.
+func (b *jobBoard) follow(key string) func() reading {
+	r, done := reading{texts: map[string]string{}}, make(chan struct{})
+	go func() {
+		defer close(done)
+		for event, err := range b.Follow(b.t.Context(), key, client.RunOptions{}) {
+			if err != nil {
+				b.t.Errorf("following %s: %v", key, err)
+			}
+			switch event.GetKind() {
+			case wirepb.FollowEvent_KIND_PIECE:
+				text := string(event.Value)
+				_ = json.Unmarshal(event.Value, &text)
+				r.texts[event.Step] += text
+				r.pieces++
+			case wirepb.FollowEvent_KIND_RESET:
+				delete(r.texts, event.Step)
+				r.resets++
+			case wirepb.FollowEvent_KIND_GAP:
+				r.gaps++
+			}
+		}
+	}()
+	return func() reading { <-done; return r }
+}
+
+func (r reading) want(t *testing.T, texts map[string]string) {
+	t.Helper()
+	if !maps.Equal(r.texts, texts) || r.gaps > 0 {
+		t.Errorf("the reader has %.300q and %d gaps, want %.300q", r.texts, r.gaps, texts)
+	}
+}
+
+func emitText(t *testing.T, ctx context.Context, l *client.Lease, text string) {
+	t.Helper()
+	value, _ := json.Marshal(text)
+	if err := l.Emit(ctx, value); err != nil {
+		t.Errorf("emit: %v", err)
+	}
+}
+
+func TestAReaderEndsWithThePiecesOfTheTriesThatCounted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		reader, tries := b.follow("jobs/a"), 0
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			// The steps emit with the job's context, as the function of typed.Step does.
+			draft := func(context.Context) ([]byte, error) {
+				tries++
+				var helper sync.WaitGroup
+				helper.Go(func() { emitText(t, ctx, l, fmt.Sprint("try ", tries)) })
+				helper.Wait()
+				if _, err := l.Step(ctx, "inner", func(context.Context) ([]byte, error) { return nil, l.Emit(ctx, []byte(`{"a":1}`)) }); err != nil || tries > 1 {
+					return nil, err
+				}
+				return nil, errors.New("the model broke off")
+			}
+			if _, err := l.Step(ctx, "draft", draft); err != nil {
+				return client.Done{}, err
+			}
+			for try := range 2 {
+				_, _ = l.Step(ctx, "again", func(context.Context) ([]byte, error) {
+					emitText(t, ctx, l, fmt.Sprint("again ", try))
+					time.Sleep(time.Second)
+					return nil, []error{errors.New("once more"), nil}[try]
+				})
+			}
+			_, _ = l.Step(ctx, "given up", func(context.Context) ([]byte, error) {
+				emitText(t, ctx, l, "half")
+				time.Sleep(time.Second)
+				return nil, errors.New("the job does without it")
+			})
+			emitText(t, ctx, l, "outside")
+			return client.Done{}, nil
+		}, "jobs/a 1 failed", "jobs/a 2 done"), nil)
+		reader().want(t, map[string]string{"draft": "try 2", "inner": `{"a":1}`, "again": "again 1", "": "outside"})
+	})
+}
+
+func TestAStepAndAWaitComeBehindTheirPieces(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		seen := func(want string) bool {
+			for events := range b.FollowPages(t.Context(), "jobs/a", client.RunOptions{}) {
+				return strings.Contains(fmt.Sprint(events), want)
+			}
+			return false
+		}
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			_, err := l.Step(ctx, "draft", func(ctx context.Context) ([]byte, error) { return nil, l.Emit(ctx, []byte(`"drafted"`)) })
+			if err != nil || !seen("drafted") {
+				t.Errorf("the step was stored before its piece: %v", err)
+			}
+			emitText(t, ctx, l, "resting")
+			if err = l.Sleep(ctx, "rest", time.Minute); err != nil && !seen("resting") {
+				t.Error("the job was suspended before its piece")
+			}
+			return client.Done{}, err
+		}, "jobs/a 1 done", "jobs/a 1 waiting"), nil)
+	})
+}
+
+func TestManyJobsEmitEachPieceOnceThroughTheLossOfTheLeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const jobs, words = 20, 300
+		b := newJobBoard(t, 3, jobSettings(0, 0))
+		var attempts []string
+		var readers []func() reading
+		for i := range jobs {
+			key := fmt.Sprintf("jobs/%02d", i)
+			b.enqueue(&boardpb.Item{Key: key})
+			attempts, readers = append(attempts, key+" 1 done"), append(readers, b.follow(key))
+		}
+		text := ""
+		for n := range words {
+			text += fmt.Sprint(n, `"é\ `)
+		}
+		time.AfterFunc(time.Second, func() { b.cluster.Kill(b.cluster.Leader()) })
+		b.wantError(b.work(client.WorkOptions{Concurrency: jobs, UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			for word := range strings.SplitAfterSeq(text, " ") {
+				emitText(t, ctx, l, word)
+				time.Sleep(5 * time.Millisecond)
+			}
+			return client.Done{}, nil
+		}, attempts...), nil)
+		for _, reader := range readers {
+			r := reader()
+			r.want(t, map[string]string{"": text})
+			if r.pieces > words/4 {
+				t.Errorf("%d words came as %d pieces", words, r.pieces)
+			}
+		}
+	})
+}
+
+func TestEmitWaitsOnceMuchIsUnsentAndDropsNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const parts = 100
+		b, part := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a"), strings.Repeat("x", 60_000)
+		var emitted atomic.Int64
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true, Duration: time.Minute}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			b.cluster.Kill(0)
+			time.AfterFunc(10*time.Second, func() {
+				if n := emitted.Load(); n < 60 || n > 75 {
+					t.Errorf("%d parts were taken during the outage", n)
+				}
+				b.cluster.Restart(0)
+			})
+			for range parts {
+				emitText(t, ctx, l, part)
+				emitted.Add(1)
+			}
+			for range 3000 { // more than one Emit holds
+				mustWork(t, l.Emit(ctx, []byte("1")))
+			}
+			return client.Done{}, nil
+		}, "jobs/a 1 done"), nil)
+		b.follow("jobs/a")().want(t, map[string]string{"": strings.Repeat(part, parts) + strings.Repeat("1", 3000)})
+	})
+}
+
+func TestARefusedPieceFailsACallAndNotTheResult(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 32<<10), "jobs/a")
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			mustBe(t, l.Emit(ctx, []byte("hello")), client.ErrBadEncoding)
+			mustBe(t, l.Emit(ctx, nil), client.ErrBadEncoding)
+			mustBe(t, l.Emit(ctx, fmt.Appendf(nil, "%q", strings.Repeat("x", boardpb.MaxPieceBytes))), client.ErrTooLarge)
+			_, err := l.Step(ctx, "large", func(ctx context.Context) ([]byte, error) {
+				emitText(t, ctx, l, strings.Repeat("x", 60_000))
+				return nil, nil
+			})
+			mustBe(t, l.Emit(ctx, []byte("1")), client.ErrLimitBoardBytes)
+			emitText(t, ctx, l, "small")
+			return client.Done{}, err
+		}, "jobs/a 1 done"), nil)
+		if r := b.follow("jobs/a")(); r.gaps != 1 || r.texts[""] != "small" {
+			t.Errorf("the reader has %+v", r)
+		}
+	})
+}
