@@ -11,6 +11,11 @@ const LOOK_EVERY_MS = 10;
 const IDLE_LIMIT_MS = 30_000;
 /** After a job's error, the other jobs get so long to finish. */
 const DRAIN_MS = 1000;
+/**
+ * One call ends so many pauses between the attempts at an item, and then leaves it delayed. Under retryForMs an item that always
+ * fails would never be parked, because a pause that is cut short does not count.
+ */
+const MAX_SKIPPED_PAUSES = 20;
 /** The rows of `why` that say that a rule stops a ready item. */
 const HELD_BACK = ["paused", "limited", "budget"];
 
@@ -46,6 +51,7 @@ export class JobRun {
   readonly #jobs = new Set<Job<never>>();
   /** The failed attempts that are no news: their job has thrown, or they came before this run. */
   readonly #known = new Set<string>();
+  readonly #skippedPauses = new Map<string, number>(); // By key.
   /** Why the last look at the board did not end the run. */
   #due = "";
 
@@ -92,7 +98,13 @@ export class JobRun {
 
   /** Notes an error of the jobs, and lets it go on to the worker, which ends their attempts as it always does. */
   async #observe(worker: AddedWorker, jobs: Job[], call: () => unknown): Promise<unknown> {
-    for (const job of jobs) this.#jobs.add(job as Job<never>);
+    for (const job of jobs) {
+      this.#jobs.add(job as Job<never>);
+      // No pause follows a time limit, so the board may grant the item again before the next look at it.
+      job.signal.addEventListener("abort", () => {
+        if (job.signal.reason?.details?.your_lease?.cause === "time_limit") this.#reportOnce(worker, job.grant, "its time limit is over");
+      });
+    }
     try {
       return await call();
     } catch (error) {
@@ -111,6 +123,13 @@ export class JobRun {
   #report({ options }: AddedWorker, error: unknown): void {
     const isTolerated = [options.tolerate ?? []].flat().some((kind) => error instanceof kind);
     if (!isTolerated) this.#fail(error);
+  }
+
+  /** `item` is a grant, or a row of the board's list. */
+  #reportOnce(worker: AddedWorker, item: Answer, reason: string): void {
+    if (this.#known.has(attemptIn(item))) return;
+    this.#known.add(attemptIn(item));
+    this.#report(worker, new JobFailed(item.key, reason));
   }
 
   /** Returns once a whole look at the board, during which that has not changed, has found nothing to do. */
@@ -148,11 +167,10 @@ export class JobRun {
   }
 
   async #afterFailure(row: Answer, worker: AddedWorker): Promise<void> {
-    if (!this.#known.has(attemptIn(row))) {
-      this.#known.add(attemptIn(row));
-      this.#report(worker, new JobFailed(row.key, row.reason ?? row.ended_by ?? "parked"));
-    }
-    if (row.state !== "free" || this.#stop.signal.aborted) return;
+    this.#reportOnce(worker, row, row.reason ?? row.ended_by ?? "parked");
+    const skipped = this.#skippedPauses.get(row.key) ?? 0;
+    if (row.state !== "free" || skipped === MAX_SKIPPED_PAUSES || this.#stop.signal.aborted) return;
+    this.#skippedPauses.set(row.key, skipped + 1);
     this.#due = `${row.key} waits for its next attempt`;
     await endDelay(this.board, row.key);
   }

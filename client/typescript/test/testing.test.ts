@@ -89,6 +89,14 @@ describe("a private board", { timeout: 120_000 }, () => {
     assert.equal(await board.result(key), 3);
   });
 
+  test("an item that always fails under retryForMs stays delayed", async () => {
+    await using board = await quietBoard();
+    board.addWorker("calls/*", () => Promise.reject(new RangeError("down")), { tolerate: [RangeError], retryForMs: DAY_MS });
+    await board.postTo("calls", 1);
+    await board.runJobs();
+    assert.equal((await board.counts("calls/*")).delayed, 1);
+  });
+
   test("a failure without an error of the job arrives as JobFailed", async () => {
     const cases = [
       { fn: () => 1, options: { input: z.string() }, reason: /does not fit/ },
@@ -99,6 +107,7 @@ describe("a private board", { timeout: 120_000 }, () => {
       await using board = await quietBoard();
       board.addWorker<unknown>("calls/*", fn, options);
       await assert.rejects(board.postAndWait("calls", 1), (error) => error instanceof JobFailed && reason.test(error.reason));
+      assert.equal((await stateOf(board, (await board.keys("calls/*"))[0] ?? "")).attempts, 1);
     }
   });
 
