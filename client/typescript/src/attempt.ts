@@ -32,6 +32,7 @@ import { Encoded, encode, encoding } from "./json.js";
 import { KeptOutput } from "./kept.js";
 import type { JobLease } from "./lease.js";
 import { withHidden } from "./listing.js";
+import { Pieces, type PieceTimer } from "./pieces.js";
 import { removeTree } from "./remove-tree.js";
 import type { Call } from "./session.js";
 import { Steps } from "./steps.js";
@@ -128,6 +129,7 @@ export class Attempt {
   /** The job has read its lease, and so may have given it to another process. */
   #hasHandedOn = false;
   readonly #steps: Steps;
+  readonly #pieces: Pieces;
   readonly #pending = new PendingSteps();
   /** Why the attempt has ended without waiting for its job. */
   #interruption: Error | undefined;
@@ -146,15 +148,18 @@ export class Attempt {
     readonly lease: JobLease,
     private readonly journal: Journal,
     readonly trace: RunTrace,
+    pieceTimer: PieceTimer,
     readonly slot: Slot,
     private readonly options: WorkerOptions,
     private readonly boardOf: BoardOf,
     readonly batch?: Batch,
   ) {
-    this.#steps = new Steps(lease, journal, trace, (reason) => this.#interrupt(reason));
+    this.#pieces = new Pieces(lease, pieceTimer, (message) => this.#steps.warnOnce(message));
+    this.#steps = new Steps(lease, journal, trace, this.#pieces, (reason) => this.#interrupt(reason));
     this.waits = new Waits({
       lease,
       journal,
+      pieces: this.#pieces,
       obstacle: () => this.#obstacleToWaiting(),
       warn: (message) => this.#steps.warnOnce(message),
       complain: (message) => this.#steps.complain(message),
@@ -182,6 +187,7 @@ export class Attempt {
     const interrupt = () => this.#interrupt(error);
     excuse(error, interrupt); // If the job leaves this error unhandled, that interrupts the attempt instead of ending the process.
     if (error instanceof Suspended) {
+      this.#pieces.discard();
       this.lease.stop();
       this.lease.job.abort(error);
     }
@@ -205,6 +211,7 @@ export class Attempt {
    */
   async callTool(path: string, call: Call): Promise<Answer> {
     const { session } = this.lease;
+    await this.#pieces.flush(); // A tool can end the item.
     const query = path === "tools/bb_view" ? { loop: this.slot.loop } : {}; // A view tells jobs apart only by the id of their loop.
     // The first call starts at the board's read position, or at the start of this attempt if that is earlier.
     const rev = this.#newsRev || Math.min(this.#beganRev, (await session.send("GET", "news", { signal: call.signal })).after_rev);
@@ -447,6 +454,7 @@ export class Attempt {
         this.#noteCall("wait", name);
         return this.waits.sleep(name, ms);
       },
+      emit: (value) => this.#pieces.emit(value),
       log: (...parts) => this.journal.log(format(...parts)),
       progress: (...parts) => this.journal.progress(parts.length > 1 ? format(...parts) : parts[0]),
       count: (name, amount) => this.journal.count(name, amount),
@@ -600,6 +608,9 @@ export class Attempt {
    * `more` has further members of the part. `withoutReason` is sent instead if a hook refuses the reason in `body`.
    */
   async #end(ending: "complete" | "fail" | "release", body: Answer, more?: Answer, withoutReason?: Answer): Promise<Answer> {
+    const flushing = this.#pieces.close();
+    // A result must not be stored without its pieces. After any other ending, the next attempt emits them again.
+    if (flushing) await (ending === "complete" ? flushing : flushing.catch(() => {}));
     const report = this.journal.lastReport();
     try {
       const answer = await this.lease.sendPart({ [ending]: { ...body, report: report?.json }, ...more });
@@ -632,6 +643,7 @@ export class Attempt {
     const mayStillRun = this.#steps.running || this.#interruption;
     if (mayStillRun) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
     this.journal.close();
+    this.#pieces.discard();
     this.trace.end();
     forgetCalls(grant.lease);
     if (this.#hasHandedOn) await forgetSharedCalls(grant.lease).catch(warn);

@@ -8,6 +8,7 @@ import { deleteMatching, warnOfKeysBelow } from "./deleting.js";
 import { awaitScrub, erase, scrub } from "./erase.js";
 import { failure, hasCode, Permanent, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
+import { follow } from "./follow.js";
 import { isObject, refuseLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
 import { checkHidden } from "./hidden-files.js";
@@ -224,6 +225,26 @@ export class Board {
     for (const one of [patterns].flat()) checkText(one, 'watch("facts/**")');
     refuseUnknownOptions("watch", options);
     return watch(this.#session, patterns, options);
+  }
+
+  /**
+   * Gives the states, progress, pieces and ending of an item, in order. It outlasts failovers and outages without a gap or a repeat.
+   * Await it first to get the error for a missing key or a bad cursor before you answer your own caller.
+   *
+   * @example
+   * ```ts
+   * await board.post("claims/poem", "the sea");
+   * const worker = board.work("claims/*", (job) => job.emit(`${job.input} is calm`), { untilEmpty: true });
+   * for await (const event of board.follow("claims/poem")) {
+   *   if (event.kind === "piece") console.log(event.value); // => the sea is calm
+   * }
+   * await worker;
+   * ```
+   */
+  follow<Piece = unknown, Result = unknown>(key: string, options: api.FollowOptions = {}): api.Following<Piece, Result> {
+    checkText(key, 'follow("claims/report")');
+    refuseUnknownOptions("follow", options);
+    return follow(this.#session, key, options);
   }
 
   async #read<T>(key: string, { signal }: Abortable): Promise<{ entry?: api.Entry<T>; version: number }> {

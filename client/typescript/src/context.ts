@@ -8,7 +8,7 @@ import type { Lease } from "./lease.js";
 import { excuse } from "./unawaited.js";
 
 /** `newPosts` counts the posts that have begun in its context during this turn of the event loop. */
-type Step = { lease: Lease; name: string; newPosts: number };
+type Step = { lease: Lease; name: string; newPosts: number; outer?: Step; hasFailed?: boolean };
 
 export const currentAttempt = new AsyncLocalStorage<Attempt>();
 const currentStep = new AsyncLocalStorage<Step | undefined>();
@@ -22,14 +22,19 @@ export function inAttempt<Job>(attempt: Attempt, fn: (job: Job) => unknown, job:
 
 /** Runs the function of a step. */
 export async function inStep(lease: Lease, name: string, fn: (...args: never[]) => unknown, args: never[]): Promise<unknown> {
-  const step = { lease, name, newPosts: 0 };
-  const running = (runningSteps.get(lease) ?? new Set()).add(step);
+  const running = runningSteps.get(lease) ?? new Set();
+  const around = currentStep.getStore();
+  const step: Step = { lease, name, newPosts: 0, outer: around && running.has(around) ? around : undefined };
+  running.add(step);
   runningSteps.set(lease, running);
   try {
     const result = await currentStep.run(step, fn, ...args);
     // Those posts are about to be refused. If they are the step's own, storing it would keep every later attempt from making them.
     if (step.newPosts) throw unclearPost(name);
     return result;
+  } catch (error) {
+    step.hasFailed = true;
+    throw error;
   } finally {
     running.delete(step);
   }
@@ -64,6 +69,30 @@ export async function stepOfPost(lease: Lease): Promise<string | undefined> {
   const [other] = running;
   throw unclearPost(other?.name);
 }
+
+/**
+ * The step that emits a piece of this attempt, or "" outside steps. Readers drop pieces by their step, so a wrong one would lose or
+ * double text. It returns nothing for what a failed step has left running, and throws if the context is plainly not the caller's own.
+ */
+export function stepOfPiece(lease: Lease): string | undefined {
+  const running = runningSteps.get(lease);
+  const step = currentStep.getStore();
+  if (step && running?.has(step)) return step.name;
+  const isOwn = step?.lease === lease;
+  // Another step that runs may have got this context from a limiter, unless it is the failed step's next try, or lies around it.
+  if (isOwn && step.hasFailed && [...(running ?? [])].every((other) => isOrEncloses(other.name, step))) return undefined;
+  const isBesideSteps = !running?.size || (!step && comesFromJob(lease));
+  if (!isOwn && isBesideSteps) return "";
+  const [other = step] = running ?? [];
+  const refusal = new Permanent(
+    `nothing was emitted, because the client cannot tell whether the piece belongs to the step ${other?.name}: emit before a step ` +
+      'returns; give a limiter or a shared stream AsyncLocalStorage.bind(callback) of "node:async_hooks"',
+  );
+  excuse(refusal);
+  throw refusal;
+}
+
+const isOrEncloses = (name: string, step?: Step): boolean => Boolean(step) && (step?.name === name || isOrEncloses(name, step?.outer));
 
 /** A step that awaits a post cannot end before it. One that ends at once may only have passed its context to the next task. */
 async function confirmed(step: Step, running: Set<Step>): Promise<string> {

@@ -23,11 +23,13 @@ export interface Exchange {
   inBackground?: boolean;
   /** Is called when a long answer begins to arrive. The function that it returns is called when the exchange is over. */
   whileArriving?: () => () => void;
+  /** An answer that is a stream of events is returned at its first byte. From then on, only `signal` and its reader end it. */
+  streams?: boolean;
   /** The endpoint sets this once the request may have reached the node. */
   sent?: boolean;
 }
 
-export type Reply = { status: number; headers: http.IncomingHttpHeaders; body: Buffer };
+export type Reply = { status: number; headers: http.IncomingHttpHeaders; body: Buffer; stream?: http.IncomingMessage };
 
 /** The server is not a node of this cluster, so it has done nothing. */
 export class WrongServer extends Error {}
@@ -189,6 +191,10 @@ export class Endpoint {
         reject(!exchange.sent && isTlsFailure(error) ? new WrongServer(error.message) : error);
       });
       request.on("response", (response) => {
+        if (exchange.streams && response.statusCode === 200 && response.headers["content-type"]?.startsWith("text/event-stream")) {
+          const stream = untilAborted(response, signal);
+          return resolve({ status: 200, headers: response.headers, body: Buffer.alloc(0), stream });
+        }
         if (!(Number(response.headers["content-length"]) < LONG_ANSWER_BYTES)) onEnd = exchange.whileArriving?.();
         const chunks: Buffer[] = [];
         response.on("error", reject).on("data", (chunk: Buffer) => {
@@ -205,4 +211,11 @@ export class Endpoint {
     reply.then(finish, finish);
     return reply;
   }
+}
+
+function untilAborted(stream: http.IncomingMessage, signal?: AbortSignal): http.IncomingMessage {
+  const close = () => stream.destroy();
+  signal?.addEventListener("abort", close);
+  // The reader meets an error when it reads. But it may not be reading when the connection breaks.
+  return stream.on("error", () => {}).once("close", () => signal?.removeEventListener("abort", close));
 }

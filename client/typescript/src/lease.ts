@@ -149,9 +149,9 @@ export class Lease {
 
   /**
    * Outlasts an outage and a full board, because giving up would throw paid work away.
-   * A worker that is stopping tries only for the length of the lease.
+   * A worker that is stopping tries only for the length of the lease. What `isExpendable` does not wait for room.
    */
-  protected async persistently(send: (persists: () => boolean) => Promise<Answer>): Promise<Answer> {
+  protected async persistently(send: (persists: () => boolean) => Promise<Answer>, { isExpendable = false } = {}): Promise<Answer> {
     const began = now();
     const hasTime = () => !this.draining.aborted || now() < began + this.grant.ttl_ms;
     const persists = () => !this.loss && !this.gaveUp && hasTime();
@@ -161,7 +161,7 @@ export class Lease {
         try {
           return await send(persists);
         } catch (error) {
-          this.#throwUnlessPassing(error, persists);
+          this.#throwUnlessPassing(error, persists, isExpendable);
           await pause(backoff(failures));
         }
       }
@@ -170,12 +170,12 @@ export class Lease {
     }
   }
 
-  #throwUnlessPassing(error: unknown, persists: () => boolean): void {
+  #throwUnlessPassing(error: unknown, persists: () => boolean, isExpendable: boolean): void {
     if (isLeaseLost(error) && error !== this.job.signal.reason) this.lose(error);
     this.gaveUp ||= !persists();
     if (this.gaveUp) throw error;
     if (isRateLimit(error)) return; // Of one part, whose request has been answered.
-    if (!hasCode(error, "limit_board_bytes", "limit_attachments", "store_unavailable")) throw error;
+    if (isExpendable || !hasCode(error, "limit_board_bytes", "limit_attachments", "store_unavailable")) throw error;
     // The board or the attachment store has no room, or the store is down. An outage of the store is always waited out.
     const storeIsDown = error.code === "store_unavailable" && !["no_store", "full"].includes(error.details.field);
     if (!this.waitsForRoom && !storeIsDown) throw new StopWork(error.details);
@@ -197,9 +197,9 @@ export class JobLease extends Lease {
   }
 
   /** Once the lease has given up, a part goes alone, because a request that waits out an outage would hold it up. */
-  sendPart(members: Answer): Promise<Answer> {
+  sendPart(members: Answer, options?: { isExpendable: boolean }): Promise<Answer> {
     const { lease, loop } = this.grant;
     const part = { lease, ...members };
-    return this.persistently((persists) => (this.gaveUp ? this.sync.sendAlone(part) : this.sync.send(part, persists, loop)));
+    return this.persistently((persists) => (this.gaveUp ? this.sync.sendAlone(part) : this.sync.send(part, persists, loop)), options);
   }
 }

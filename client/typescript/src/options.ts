@@ -22,6 +22,7 @@ const OPTIONS = {
   history: ["signal"],
   view: ["pin", "about", "limitTokens", "mine", "signal"],
   watch: ["kinds", "to", "afterRev", "cursor", "values", "timeoutMs", "signal"],
+  follow: ["after", "children", "signal"],
   delete: ["ifVersion", "lease", "signal", "idempotencyKey"],
   deleteAll: ["signal"],
   addNamespace: ["keepMs", "signal"],

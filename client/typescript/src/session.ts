@@ -45,6 +45,8 @@ export interface Call extends RequestOptions {
   isAnyRoute?: boolean;
   /** As in Exchange. */
   whileArriving?: () => () => void;
+  /** The answer is `{ stream, leaveNode }`. The caller closes the stream, and calls `leaveNode` if it breaks off. */
+  streams?: boolean;
 }
 
 export type Send = (method: string, path: string, call: Call) => Promise<Answer>;
@@ -225,7 +227,7 @@ export class Session {
 
   /** Tries the nodes in turn until one gives a final answer or the time is up. */
   async #tryNodes(method: string, path: string, call: Call & { body?: Uint8Array }, began: number, lane?: Lane): Promise<Answer> {
-    const { body, signal, whileArriving, busyMs = 0, timeoutMs = this.timeoutMs } = call;
+    const { body, signal, whileArriving, streams, busyMs = 0, timeoutMs = this.timeoutMs } = call;
     const { endpoints } = this.#members;
     const onBoard = !path.startsWith("/");
     const target = this.#target(path, call);
@@ -244,7 +246,7 @@ export class Session {
       const headers = this.#headers(call, onBoard, waitMs + patienceMs * LEADER_WAIT_SHARE);
       headers["raftboard-known-members"] = endpoint.membersVersion;
       const heldMs = tries.hasMetSilence ? waitMs + busyMs : waitMs;
-      const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs: heldMs, signal, whileArriving };
+      const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs: heldMs, signal, whileArriving, streams };
 
       let cause: Error;
       try {
@@ -254,7 +256,7 @@ export class Session {
         if (reply.status < 500) this.#answeredAt = now();
         // A revision below one that this client has already seen may mean that the board has lost writes.
         if (onBoard && this.#noteHeaders(reply, call) < seenRev) await this.#checkRev(seenRev);
-        if (reply.status < 300) return answer;
+        if (reply.status < 300) return streams ? { stream: reply.stream, leaveNode: () => this.#members.moveOn(endpoint) } : answer;
         cause = new RaftboardError(answer);
       } catch (error) {
         signal?.throwIfAborted();
@@ -371,7 +373,7 @@ export class Session {
     const rev = Number(headers["raftboard-rev"]);
     if (!rev || headers["raftboard-incarnation"] !== this.incarnation) return Infinity;
     this.rev = Math.max(this.rev, rev);
-    return call.waitMs || headers["idempotent-replayed"] || headers["raftboard-stale"] ? Infinity : rev;
+    return call.waitMs || call.streams || headers["idempotent-replayed"] || headers["raftboard-stale"] ? Infinity : rev;
   }
 
   /** Notices a board that has lost acknowledged writes, on which old versions and leases would mean something else. */
@@ -408,9 +410,11 @@ function describe(causes: Map<Endpoint, NodeJS.ErrnoException>): string {
   return Array.from(causes, ([endpoint, cause]) => `${endpoint.url.origin}: ${cause.message || cause.code}`).join("; ");
 }
 
-function parse({ status, headers, body }: Reply, call: Call): Answer {
+function parse({ status, headers, body, stream }: Reply, call: Call): Answer {
+  if (stream) return {};
   if (status < 300 && call.raw) return { bytes: body };
-  if (headers["content-type"]?.startsWith(status < 300 ? "application/json" : "application/problem+json")) {
+  const typeOfSuccess = call.streams ? "text/event-stream" : "application/json";
+  if (headers["content-type"]?.startsWith(status < 300 ? typeOfSuccess : "application/problem+json")) {
     const answer = decode(body.toString());
     if (status < 300 || answer.code || answer.outcome) return answer;
   }

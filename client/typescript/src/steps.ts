@@ -3,12 +3,13 @@ import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { Capture } from "./capture.js";
 import { inStep } from "./context.js";
-import { failure, hasCode, Permanent, StopWork, unstorable } from "./errors.js";
+import { failure, hasCode, isTransient, Permanent, StopWork, unstorable } from "./errors.js";
 import { type Member, restore, spell } from "./getters.js";
 import type { Journal } from "./journal.js";
 import { encoding } from "./json.js";
 import { KeptStep, type StepValue } from "./kept-step.js";
 import type { JobLease } from "./lease.js";
+import type { Pieces } from "./pieces.js";
 import { now } from "./time.js";
 import type { RunTrace } from "./traces.js";
 import type { Answer } from "./types.js";
@@ -70,6 +71,7 @@ export class Steps {
     private readonly lease: JobLease,
     private readonly journal: Journal,
     private readonly trace: RunTrace,
+    private readonly pieces: Pieces,
     private readonly park: (reason: Permanent) => void,
   ) {
     this.#granted = stepsOf(lease.grant);
@@ -174,14 +176,24 @@ export class Steps {
   }
 
   async #runAndStore(name: string, use: Use, fn: () => unknown): Promise<StepResult> {
-    const result = (await fn()) ?? null;
-    if (this.#stopped) throw this.lease.job.signal.reason;
+    let result: unknown;
+    try {
+      result = (await fn()) ?? null;
+      if (this.#stopped) throw this.lease.job.signal.reason;
+    } catch (error) {
+      this.pieces.reset(name);
+      throw error;
+    }
     let capture: Capture | undefined;
     try {
       capture = encoding("step.value", () => new Capture(result));
       for (const [prototype, path] of capture.classes) this.#classes.set(prototype, `${spell("value", path)} of the step "${name}"`);
+      const flushing = this.pieces.endStep(name);
+      if (flushing) await flushing;
       return await this.#storeUnlessShared(name, use, capture);
     } catch (error) {
+      const mayBeStored = isTransient(error); // Its pieces must then stay. If it is not, the board resets them in the next attempt.
+      if (!mayBeStored) this.pieces.reset(name);
       const where = capture && hasCode(error, "too_large", "limit_board_bytes") ? await this.#keep(name, capture) : "";
       throw this.#parkIfPermanent(this.lease.rejected(unstorable(`${where}the result of the step "${name}"`, error)));
     }

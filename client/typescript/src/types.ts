@@ -156,6 +156,44 @@ export interface BoardEvent<T> extends Marks, Pick<http.FeedEvent, EventMember> 
 /** Read it with `for await`. Awaiting the watch itself makes sure that it has begun. */
 export type Watch<T> = AsyncGenerator<BoardEvent<T>> & Promise<AsyncGenerator<BoardEvent<T>>>;
 
+export interface FollowOptions {
+  /** Begins after the event that had this cursor, such as a browser's header Last-Event-ID, and not with all that the board has. */
+  after?: string | null;
+  /** Also gives the events of the item's descendants. */
+  children?: boolean;
+  /** Ends the loop without an error. */
+  signal?: AbortSignal;
+}
+
+/** `step` is "" for a piece that was emitted outside steps. */
+export type RunEvent<Piece = unknown, Result = unknown> = RunEventBase &
+  (
+    | { kind: "state"; state: string }
+    | { kind: "progress"; progress: string }
+    | { kind: "piece"; step: string; value: Piece }
+    /** Drop the pieces that you have of this key and step. */
+    | { kind: "reset"; step: string }
+    /** Pieces of this key and step are missing. */
+    | { kind: "gap"; step: string; reason: string }
+    | { kind: "end"; state: "done" | "parked" | "cancelled"; result?: Result; result_gone?: boolean; reason?: string }
+  );
+
+interface RunEventBase {
+  key: string;
+  /** Lets a later `follow` go on after this event. */
+  cursor: string;
+  /** The text of this event as a server-sent event, for a service that relays it. */
+  sse(): string;
+}
+
+export interface RunEvents<Piece, Result> extends AsyncIterableIterator<RunEvent<Piece, Result>, undefined>, AsyncDisposable {
+  /** Closes the connection at once, also while `next` waits. */
+  return(): Promise<IteratorResult<RunEvent<Piece, Result>, undefined>>;
+}
+
+/** Read it with `for await`. Awaiting it makes sure that the board has accepted the key and the cursor. */
+export type Following<Piece, Result> = RunEvents<Piece, Result> & Promise<RunEvents<Piece, Result>>;
+
 export interface Attachment extends Pick<http.Attachment, "name" | "size" | "sha256" | "executable"> {}
 
 export interface Hits extends Pick<http.Answers["find"], "total" | "left_out" | "unmatched"> {
@@ -410,6 +448,11 @@ export interface Job<Input = unknown> {
   waitFor<T = unknown>(name: string, keys: WaitKeys, options?: WaitOptions): Promise<WaitResults<T>>;
   /** Like `waitFor`, but waits until `ms` milliseconds have passed since an attempt first made this call. */
   sleep(name: string, ms: number): Promise<void>;
+  /**
+   * Sends a piece of output to the readers of `board.follow`, and never waits. If the step around the call fails, they are told to drop
+   * its pieces. It throws for a value that is not JSON or has more than 64 KiB, and if the board has refused earlier pieces.
+   */
+  emit(value: unknown): void;
   /** Adds a line to the attempt's log. It formats as console.log does, masks secrets, and never waits. */
   log(...parts: unknown[]): void;
   /** Says how far the job is. A number or an object is shown as text, and several arguments as by `log`. */

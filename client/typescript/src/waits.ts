@@ -6,6 +6,7 @@ import { failedWaits, failure, hasCode, Permanent, Suspended, WaitFailed } from 
 import { Gate } from "./gate.js";
 import type { Journal } from "./journal.js";
 import type { Lease } from "./lease.js";
+import type { Pieces } from "./pieces.js";
 import { Semaphore } from "./time.js";
 import type { Answer, WaitOptions, WaitResults, WaitRow } from "./types.js";
 import { excuse, WatchedPromise } from "./unawaited.js";
@@ -25,6 +26,7 @@ const MAX_LATE_CALLS = 100;
 export interface WaitHost {
   lease: Lease;
   journal?: Journal;
+  pieces?: Pieces;
   /** Says why the job must not wait now, and what to change. */
   obstacle(): Promise<string | undefined>;
   warn(message: string): void;
@@ -221,7 +223,7 @@ export class Waits {
     const { lease, journal } = this.host;
     if (lease.loss) throw lease.loss;
     lease.job.signal.throwIfAborted();
-    await this.#sendLog();
+    await Promise.all([this.#sendLog(), this.host.pieces?.flush()]);
     const send = (totals?: Answer) => lease.send("POST", "wait", { body: { ...body, ...totals } });
     const answer = await (journal?.withUnsentTotals(send) ?? send()).catch(async (error) => {
       if (!hasCode(error, "wrong_state") || error.details.field !== "wait_failed") throw error;

@@ -9,6 +9,7 @@ import { hasCode, isLeaseLost, isTransient } from "./errors.js";
 import { Journal, Reporter } from "./journal.js";
 import { JobLease } from "./lease.js";
 import { Loops } from "./loops.js";
+import { PieceTimer } from "./pieces.js";
 import type { Call, Session } from "./session.js";
 import { noteWorkerEnd, noteWorkerStart, type Stoppable } from "./signals.js";
 import { Sync } from "./sync.js";
@@ -34,6 +35,7 @@ export class Worker implements Stoppable {
   readonly #loops: Loops;
   readonly #sync: Sync;
   readonly #reporter: Reporter;
+  readonly #pieceTimer = new PieceTimer();
   readonly #claimer: Claimer;
   #error: unknown;
   #deadline: NodeJS.Timeout | undefined;
@@ -189,7 +191,7 @@ export class Worker implements Stoppable {
     const lease = new JobLease(this.#sync, grant, this.#draining, waitsForRoom, () => keeper.renewedAt(slot.loop));
     keeper.expect(grant.ttl_ms);
     const journal = new Journal(grant.lease, this.#reporter);
-    return new Attempt(lease, journal, new RunTrace(this.pattern, grant), slot, this.options, this.boardOf, batch);
+    return new Attempt(lease, journal, new RunTrace(this.pattern, grant), this.#pieceTimer, slot, this.options, this.boardOf, batch);
   }
 
   async #run(attempt: Attempt, askedAt: number, fn: (job: Job<never>) => unknown, claimsNext: () => boolean): Promise<void> {

@@ -96,7 +96,7 @@ export const stateOf = async (board: Board, key: string) => (await board.request
 function routesOf(url: string, body: Buffer): string[] {
   const route = url.split("?")[0]?.split("/").at(-1) ?? "";
   const parts: object[] = (route === "sync" && JSON.parse(body.toString()).parts) || [];
-  const routes = parts.map((part) => ["complete", "fail", "release", "steps", "report"].find((name) => name in part) ?? "claims");
+  const routes = parts.map((part) => ["complete", "fail", "release", "steps", "report", "emit"].find((name) => name in part) ?? "claims");
   return parts.length ? [...new Set(routes)] : [route];
 }
 
@@ -105,7 +105,9 @@ type Fault = "refuse" | "too large" | "lose" | "hang" | "damage" | "slow";
 /** `fate` gets the route of each request, how often that has come, and the body. A slow answer takes three seconds. */
 export async function startRelay(t: TestContext, node: Node, fate: (route: string, nth: number, body: Buffer) => Fault | false) {
   const seen: Record<string, number> = {};
+  const open = new Set<object>(); // The streams of events that are open.
   const server = createServer(async (from, to) => {
+    if (from.headers.accept === "text/event-stream") open.add(to.on("close", () => open.delete(to)));
     const body = await buffer(from).catch(() => undefined);
     if (!body) return;
     const routes = routesOf(from.url ?? "", body);
@@ -123,7 +125,7 @@ export async function startRelay(t: TestContext, node: Node, fate: (route: strin
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, seen };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, seen, open };
 }
 
 /** The fate of a relay that loses the first answer to each request of these routes, or of any, and passes that of its repeat. */

@@ -1,0 +1,202 @@
+// Sends what a job emits. The pieces of one attempt go in order, with one request at a time, so that a repeat cannot overtake another.
+import { stepOfPiece } from "./context.js";
+import { failure, isTransient } from "./errors.js";
+import { describeLostGetters } from "./getters.js";
+import { Encoded, encode, encoding } from "./json.js";
+import type { JobLease } from "./lease.js";
+import { excuse } from "./unawaited.js";
+
+const HOLD_MS = 25;
+const MAX_PIECE_BYTES = 64 << 10; // As boardpb.MaxPieceBytes.
+const MAX_PART_PIECES = 1024;
+/** Half of what the board takes in a part, so that a part also fits a request beside others. */
+const MAX_PART_BYTES = 256 << 10;
+const MAX_UNSENT_BYTES = 8 << 20;
+/** What a piece costs beside its value and the name of its step. */
+const OVERHEAD_BYTES = 32;
+const QUOTES = 2;
+
+/** `json` is unset in a reset. `bytes` is its size. `number` counts the attempt's calls of emit and its resets, up to this one. */
+type Piece = { step: string; json?: string; bytes: number; number: number };
+
+const costOf = ({ step, bytes }: Piece) => bytes + Buffer.byteLength(step) + OVERHEAD_BYTES;
+const isText = (json: string | undefined): json is string => Boolean(json?.startsWith('"'));
+
+/** Holds the pieces of all of a worker's jobs until the same moment, so that they share one request and one commit. */
+export class PieceTimer {
+  readonly #due = new Set<() => void>();
+
+  add(send: () => void): void {
+    if (!this.#due.size) setTimeout(this.#fire, HOLD_MS);
+    this.#due.add(send);
+  }
+
+  readonly #fire = () => {
+    const due = [...this.#due];
+    this.#due.clear();
+    for (const send of due) send();
+  };
+}
+
+export class Pieces {
+  readonly #unsent: Piece[] = [];
+  /** It includes the pieces that are on their way. */
+  #unsentBytes = 0;
+  #count = 0;
+  /** The number of the last piece for which the board has answered. */
+  #answered = 0;
+  #sending: Promise<void> | undefined;
+  /** The steps that have emitted since they began. */
+  readonly #emitters = new Set<string>();
+  /** By step, the first half of a surrogate pair with which its last text has ended. JSON cannot carry that alone. */
+  readonly #halves = new Map<string, string>();
+  /** The board has refused pieces, and the job has yet to hear of it. */
+  #refusal: unknown;
+  /** The worker has given up on the cluster while pieces were on their way. */
+  #outage: unknown;
+  #closed = false;
+
+  constructor(
+    private readonly lease: JobLease,
+    private readonly timer: PieceTimer,
+    private readonly warn: (message: string) => void,
+  ) {}
+
+  emit(value: unknown): void {
+    // An attempt that has lost its item has no readers. An error would end the process if it came from a stream's callback.
+    if (this.lease.loss || this.#outage) return;
+    const step = this.#closed ? undefined : stepOfPiece(this.lease);
+    if (step === undefined) {
+      const isExpected = this.lease.job.signal.aborted;
+      if (!isExpected) this.warn("the job has emitted after its step had failed or its attempt had ended, so no reader gets that");
+      return;
+    }
+    this.#throwRefusal();
+    const half = this.#halves.get(step) ?? "";
+    const text = typeof value === "string" ? half + value : undefined;
+    const nextHalf = text && /[\ud800-\udbff]/.test(text.slice(-1)) ? text.slice(-1) : "";
+    const json = encodePiece(nextHalf ? text?.slice(0, -1) : (text ?? value));
+    if (this.#unsentBytes > MAX_UNSENT_BYTES) {
+      const message = `nothing was emitted, because more than ${MAX_UNSENT_BYTES} bytes of this job's pieces have yet to reach the board`;
+      throw failure("limit_pieces", message, "emit less at once, and check that the nodes run");
+    }
+    if (text === undefined) this.#endText(step);
+    if (nextHalf) this.#halves.set(step, nextHalf);
+    else this.#halves.delete(step);
+    if (json !== '""') this.#add(step, json);
+  }
+
+  #throwRefusal(): void {
+    const refusal = this.#refusal;
+    this.#refusal = undefined;
+    if (!refusal) return;
+    excuse(refusal);
+    throw refusal;
+  }
+
+  #add(step: string, json?: string): void {
+    const piece = { step, json, bytes: Buffer.byteLength(json ?? ""), number: ++this.#count };
+    if (json) this.#emitters.add(step);
+    const last = this.#unsent.at(-1);
+    const continuesLast = last?.step === step && isText(last.json) && isText(json);
+    if (continuesLast && last.bytes + piece.bytes - QUOTES <= MAX_PIECE_BYTES) {
+      last.json = last.json?.slice(0, -1) + json.slice(1);
+      last.bytes += piece.bytes - QUOTES;
+      last.number = piece.number;
+      this.#unsentBytes += piece.bytes - QUOTES;
+    } else {
+      this.#unsent.push(piece);
+      this.#unsentBytes += costOf(piece);
+    }
+    this.timer.add(this.#sendDue);
+  }
+
+  /** A half that gets no other becomes the replacement character, as in any decoder. */
+  #endText(step: string): void {
+    if (this.#halves.delete(step)) this.#add(step, '"\ufffd"');
+  }
+
+  /** Call it when the function of a step has returned, and store the step afterwards. It returns nothing if the job has never emitted. */
+  endStep(step: string): Promise<void> | undefined {
+    this.#endText(step);
+    return this.#count ? this.flush() : undefined;
+  }
+
+  /** Tells readers to drop what a step has emitted, because it has failed. */
+  reset(step: string): void {
+    this.#halves.delete(step);
+    if (this.#emitters.delete(step) && !this.#closed) this.#add(step);
+  }
+
+  /**
+   * Returns when the board has answered for all that was emitted before the call. After an outage it throws, because a step or result
+   * that was stored without its pieces would leave readers with a part, and no sign of that.
+   */
+  async flush(): Promise<void> {
+    for (const count = this.#count; this.#answered < count;) await this.#send();
+    if (this.#outage) throw this.#outage;
+  }
+
+  /** Takes no more pieces, and sends those that it has. It returns nothing if the job has never emitted. */
+  close(): Promise<void> | undefined {
+    for (const step of [...this.#halves.keys()]) this.#endText(step);
+    this.#closed = true;
+    return this.#count ? this.flush() : undefined;
+  }
+
+  /** The attempt is over, so what is unsent has no readers. */
+  discard(): void {
+    this.#closed = true;
+    this.#unsent.length = 0;
+    this.#answered = this.#count;
+  }
+
+  readonly #sendDue = () => void this.flush().catch(() => {}); // The job's next step or its ending meets the same error.
+
+  #send(): Promise<void> {
+    this.#sending ??= this.#sendPart(this.#takePart()).finally(() => (this.#sending = undefined));
+    return this.#sending;
+  }
+
+  /** Resets go apart from values, because the board may refuse those, and a reader must still drop what has failed. */
+  #takePart(): Piece[] {
+    const isReset = !this.#unsent[0]?.json;
+    let bytes = 0;
+    const end = this.#unsent.findIndex((piece, index) => {
+      bytes += costOf(piece);
+      return index === MAX_PART_PIECES || bytes > MAX_PART_BYTES || !piece.json !== isReset;
+    });
+    return this.#unsent.splice(0, end < 0 ? Infinity : end);
+  }
+
+  /** It never throws. */
+  async #sendPart(part: Piece[]): Promise<void> {
+    const pieces = part.map(({ step, json }) => (json ? { step, value: new Encoded(json) } : { step, reset: true }));
+    try {
+      if (!this.lease.loss && !this.#outage) await this.lease.sendPart({ emit: pieces }, { isExpendable: true });
+    } catch (error) {
+      this.#noteFailure(error);
+    }
+    for (const piece of part) this.#unsentBytes -= costOf(piece);
+    this.#answered = Math.max(this.#answered, part.at(-1)?.number ?? 0);
+  }
+
+  #noteFailure(error: unknown): void {
+    if (this.lease.loss) return;
+    if (isTransient(error)) {
+      this.#outage = error;
+      return;
+    }
+    this.#refusal ??= error;
+    this.lease.session.warnSeldom("pieces", `${this.lease.grant.key}: the board has refused pieces, so readers lack them: ${error}`);
+  }
+}
+
+function encodePiece(value: unknown): string {
+  const json = encoding("the piece", () => encode(value, "the piece"));
+  const lostGetters = describeLostGetters(value, "value");
+  if (lostGetters) throw failure("bad_encoding", "nothing was emitted", lostGetters);
+  const bytes = Buffer.byteLength(json);
+  if (bytes <= MAX_PIECE_BYTES) return json;
+  throw failure("too_large", `the piece has ${bytes} bytes as JSON, and the limit is ${MAX_PIECE_BYTES}`, "emit it in several pieces");
+}
