@@ -55,7 +55,13 @@ func (b *Board) Tools(ctx context.Context) ([]Tool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return toolsWithout(answer.GetHead().GetSettings().GetWithout()), nil
+	tools := toolsWithout(answer.GetHead().GetSettings().GetWithout())
+	for i, t := range tools {
+		if answer.Job != nil {
+			tools[i].Description, tools[i].InputSchema = tooldef.ForJob(t.Name, t.Description, t.InputSchema)
+		}
+	}
+	return tools, nil
 }
 
 // Prompt tells a model how to work on this board with Tools, in at most 2,048 bytes. It holds nothing
@@ -65,7 +71,7 @@ func (b *Board) Prompt(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return modeltext.Prompt(modeltext.FaceOf(ctx), b.name, answer.GetHead().GetSettings()), nil
+	return modeltext.PromptFor(answer.Job, modeltext.FaceOf(ctx), b.name, answer.GetHead().GetSettings()), nil
 }
 
 // Observation is what a model is told of a call: never an exception, also when nothing was done.

@@ -89,6 +89,9 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 	}
 	m.expire(c)
 	m.expireByAge()
+	if r := board.JobEnded(m.state, c.Actor); r != nil {
+		return r
+	}
 	if c.Board == state.ClusterBoard {
 		return m.onCluster(c)
 	}

@@ -25,6 +25,7 @@ type clientPool struct {
 type identity struct {
 	credential, principal, actingFor string
 	roles                            uint64 // a bit for each
+	job                              uint64 // tells the credentials of jobs apart
 }
 
 type pooledClient struct {
@@ -40,7 +41,7 @@ func newClientPool() *clientPool {
 
 // acquire returns the client of an actor that conn has just authenticated.
 func (p *clientPool) acquire(conn inprocess.Conn, actor *boardpb.Actor) *pooledClient {
-	id := identity{actor.Credential, actor.Principal, actor.ActingFor, 0}
+	id := identity{actor.Credential, actor.Principal, actor.ActingFor, 0, actor.Job.GetId()}
 	for _, role := range actor.Roles {
 		id.roles |= 1 << role
 	}

@@ -112,6 +112,7 @@ func (g *gateway) authenticate(r *http.Request) (*caller.Caller, *boardpb.Result
 	switch {
 	case refused == nil:
 		return &caller.Caller{Actor: actor, Agent: agent, Node: conn, Host: g.node}, nil
+	case refused.Field == boardpb.FieldLease: // the hint for a job's token holds here too
 	case refused.Code == boardpb.Code_CODE_UNAUTHENTICATED && strings.Contains(r.Header.Get("Authorization"), "rblogin_"):
 		refused.Message = "this is a login string, not a token"
 		refused.Hint = "give it to `raftboard login`, and send the token from the file that `raftboard profile show` names; " +

@@ -14,13 +14,16 @@ const ItemRules = "You must end the item with bb_finish and its lease: action co
 const ShareRules = "Before you start, call bb_search for what is already known. Before you finish, record what others should know with bb_append. " +
 	`Give the refs that you relied on as cites, as in "cites":["key@version"].`
 
+// itemIntro takes the board, the item and its lease.
+const itemIntro = "Board %s. You were started for one work item, %s: bb_claim shows it, and you must end it with bb_finish.\nlease: %s\n" +
+	"`bb_claim {}` gives its input, the results that it needs, and any note and earlier result. The lease is renewed for you."
+
 // ItemInstructions replaces Prompt for an agent that a worker started for one item. Some hosts show only its first line.
 func ItemInstructions(board, name, key, lease string, settings *boardpb.BoardSettings) string {
 	if name != "" {
 		name = " You are " + name + "."
 	}
-	text := fmt.Sprintf("Board %s. You were started for one work item, %s: bb_claim shows it, and you must end it with bb_finish.\nlease: %s\n", board, key, lease) +
-		"`bb_claim {}` gives its input, the results that it needs, and any note and earlier result. The lease is renewed for you." + name + "\n" +
+	text := fmt.Sprintf(itemIntro, board, key, lease) + name + "\n" +
 		ShareRules + "\n" + ItemRules + "\n" +
 		"Others work beside you: lock files with bb_lock before you edit them. To ask an agent, or \"human\", use bb_send.\n" +
 		fenceRule

@@ -33,7 +33,7 @@ func listSchema() []byte {
 
 func readSchema() []byte {
 	return objectSchema(`"key"`, `"key":{"type":"string","minLength":1,"maxLength":300,"description":"a key, or a ref from bb_search"},`+
-		`"trace":{"type":"boolean","description":"show what it cites and what cites it instead"},`+
+		traceSchema+
 		`"from_line":{"minimum":1,`+positionSchema+`},"to_line":{"minimum":1,`+positionSchema+`},`+
 		`"from_byte":{"minimum":0,`+positionSchema+`},"to_byte":{"minimum":1,`+positionSchema+`},`+
 		`"limit_bytes":{"type":"integer","minimum":1,"maximum":262144}`)

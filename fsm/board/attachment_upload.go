@@ -87,7 +87,7 @@ func roomForUpload(s *state.State, o *boardpb.UploadBegin) *boardpb.Result {
 func MayUpload(v *state.View, actor *boardpb.Actor, boardName, incarnation string) *boardpb.Result {
 	// An empty work batch stands for any write here, because it names no key.
 	write := &boardpb.Command{Board: boardName, Actor: actor, Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{}}}
-	r := cmp.Or(checkNamed("board", clip(boardName)), MayAct(v.Cluster(), write), Permit(write))
+	r := cmp.Or(checkNamed("board", clip(boardName)), JobEnded(v, actor), MayAct(v.Cluster(), write), Permit(write))
 	switch b := v.Board(boardName); {
 	case r != nil:
 	case b == nil:

@@ -121,6 +121,9 @@ type Reach struct {
 // covers what a call wants. It is nil for yes, and for an actor without a credential's record: that of
 // the nodes themselves, of a node's certificate, and of a server with --auth off.
 func Admit(cluster *boardpb.ClusterRecord, a *boardpb.Actor, want Reach) *boardpb.Result {
+	if job := a.GetJob(); job != nil { // its keys were within the worker's, and what a credential allows never changes
+		return cmp.Or(Holds(cluster, a), admitJob(job, want))
+	}
 	if a.GetCredential() == "" {
 		return nil
 	}
@@ -142,13 +145,24 @@ func Admit(cluster *boardpb.ClusterRecord, a *boardpb.Actor, want Reach) *boardp
 	if want.Whole {
 		return outOfScope(c, "more than its keys")
 	}
-	for _, key := range want.Keys {
-		if !slices.ContainsFunc(c.Keys, func(p string) bool { return covers(p, key) }) {
-			return outOfScope(c, fmt.Sprintf("%+q", clip(key)))
-		}
+	if key, found := firstBeyond(c.Keys, want.Keys); found {
+		return outOfScope(c, fmt.Sprintf("%+q", clip(key)))
 	}
 	return nil
 }
+
+// firstBeyond finds a wanted key or pattern that none of the patterns covers.
+func firstBeyond(patterns, wanted []string) (key string, found bool) {
+	for _, key := range wanted {
+		if !slices.ContainsFunc(patterns, func(p string) bool { return covers(p, key) }) {
+			return key, true
+		}
+	}
+	return "", false
+}
+
+// IsChecked tells whether Admit could refuse an actor.
+func IsChecked(a *boardpb.Actor) bool { return a.GetCredential() != "" || a.GetJob() != nil }
 
 // Holds is the part of Admit that does not depend on what is wanted.
 func Holds(cluster *boardpb.ClusterRecord, a *boardpb.Actor) *boardpb.Result {
@@ -159,6 +173,9 @@ func Holds(cluster *boardpb.ClusterRecord, a *boardpb.Actor) *boardpb.Result {
 }
 
 func noLonger(a *boardpb.Actor) *boardpb.Result {
+	if a.Job != nil {
+		return NoSuchJob()
+	}
 	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_UNAUTHENTICATED, Field: "credential",
 		Message: fmt.Sprintf("the credential %s was revoked, or has expired", a.Credential)},
 		hint.New("ask an operator for another one: {token-create}"))

@@ -71,7 +71,7 @@ func windowed(x *state.Txn, c *boardpb.Command, hash [16]byte) *boardpb.Result {
 }
 
 func keyed(x *state.Txn, c *boardpb.Command, hash [16]byte) *boardpb.Result {
-	me := state.Principal(c.Actor)
+	me := state.Requester(c.Actor)
 	lapsed := func(k *boardpb.Kept) bool { return x.T() >= k.KeptTMs+state.IdemKeptMs }
 	if k := x.Kept(idempotencyID(me, c.IdempotencyKey)); k != nil && !lapsed(k) && !planted.Bug("M5") {
 		return again(x, k, hash)
@@ -154,7 +154,7 @@ func identityOf(c *boardpb.Command) string {
 	case c.Seq > 0:
 		return state.AnswerID(c.Loop, c.Seq)
 	case c.IdempotencyKey != "":
-		return idempotencyID(state.Principal(c.Actor), c.IdempotencyKey)
+		return idempotencyID(state.Requester(c.Actor), c.IdempotencyKey)
 	}
 	return ""
 }
@@ -175,6 +175,9 @@ func remember(x *state.Txn, r *boardpb.Result, hash [16]byte, steps []byte) {
 	c := x.Command()
 	if c.Seq == 0 && c.IdempotencyKey == "" {
 		return
+	}
+	if job := c.Actor.GetJob(); job != nil && (x.BoardName() != job.Board || !x.JobRuns(job)) {
+		return // the job has ended its lease and cannot ask again, or the command may run twice
 	}
 	var k *boardpb.Kept
 	if c.Seq > 0 {
@@ -277,7 +280,8 @@ func flag(set bool, bit uint32) uint32 {
 func Touch(x *state.Txn, r *boardpb.Result) {
 	c := x.Command()
 	l := x.Loop(c.Loop)
-	if c.Loop == "" || l == nil || l.Principal != state.Principal(c.Actor) {
+	// A job only borrows the loop of its worker, whose news may be of other jobs.
+	if c.Loop == "" || l == nil || l.Principal != state.Principal(c.Actor) || c.Actor.GetJob() != nil {
 		return
 	}
 	next := raiseFloor(x, l, c.Floor)

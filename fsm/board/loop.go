@@ -82,7 +82,7 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 	l := &boardpb.Loop{
 		Id: newLoopID(x), Principal: principal, Nonce: o.Nonce, Parent: o.ParentLoop, Label: o.Label,
 		TtlMs: ttl, OpenedTMs: x.T(), OpenedWallMs: x.Wall(), LastTMs: x.T(), CheckTMs: x.T() + ttl,
-		Floor: 1, State: active, Process: o.Process,
+		Floor: 1, State: active, Process: o.Process, Credential: openerOfLoop(x),
 	}
 	if !LoopsShareNews(x) {
 		l.NewsRev = x.NewsPosition(principal)
@@ -141,7 +141,7 @@ func LoopKeepalive(x *state.Txn, o *boardpb.LoopKeepalive) *boardpb.Result {
 // letGo takes a lease out of what keepalives cover: the work under it has ended.
 func letGo(x *state.Txn, me string, ref *boardpb.LeaseRef) {
 	l := x.Lease(ref.Key)
-	if l == nil || l.State != held || l.Generation != ref.Generation || l.Owner != me || l.LetGo {
+	if l == nil || l.State != held || l.Generation != ref.Generation || l.Owner != me || l.LetGo || !mayLetGo(x, ref.Key) {
 		return
 	}
 	next := state.CloneLease(l)
@@ -199,6 +199,9 @@ func LoopClose(x *state.Txn, o *boardpb.LoopClose) *boardpb.Result {
 		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Loop: id, Field: fieldLoop}
 	case l.State == ended:
 		return &boardpb.Result{Code: boardpb.Code_CODE_LOOP_ENDED, Loop: id}
+	}
+	if r := refuseClosing(x, l); r != nil {
+		return r
 	}
 	for _, key := range x.Holdings(id, state.MaxLeases, false) {
 		if lease := x.Lease(key); lease.GetState() == held && lease.Loop == id {

@@ -14,7 +14,7 @@ import (
 //
 // A board without lanes (hasNoLanes) takes these for ordinary keys, so a client need not know the level.
 const (
-	lanePrefix   = "lane:"
+	lanePrefix   = state.LanePrefix
 	laneBytes    = len(lanePrefix) + 24 + len(":")
 	laneKeyBytes = laneBytes + 12
 
@@ -49,7 +49,7 @@ func laneOf(x *state.Txn, c *boardpb.Command) string {
 	if !isLaneKey || hasNoLanes(x) {
 		return ""
 	}
-	return idempotencyID(state.Principal(c.Actor), key[:laneBytes])
+	return idempotencyID(state.Requester(c.Actor), key[:laneBytes])
 }
 
 // superseded refuses a command if the board remembers a later key of its lane. The search for one starts just after the
@@ -75,7 +75,7 @@ func advanceLane(x *state.Txn, id string, r *boardpb.Result) {
 			x.DropKept(earlier)
 		}
 	}
-	onBoard, ofCaller := x.IdemCount(state.Principal(c.Actor))
+	onBoard, ofCaller := x.IdemCount(state.Requester(c.Actor))
 	// On a crowded board, the answer asks the client to send forget_lanes when it is done with the lane.
 	r.ForgetLane = ofCaller >= state.IdemPerPrincipal/crowdedDivisor || onBoard >= state.IdemPerBoard/crowdedDivisor
 }
@@ -86,7 +86,7 @@ func forgetLanes(s *state.State, c *boardpb.Command, o *boardpb.ForgetLanes) *bo
 	if o.Board == state.ClusterBoard || s.BoardExists(o.Board) {
 		x := s.BeginTxn(o.Board, c)
 		for _, name := range o.Lanes {
-			lane := idempotencyID(state.Principal(c.Actor), name)
+			lane := idempotencyID(state.Requester(c.Actor), name)
 			for _, id := range x.KeptIDs(lane, lane, dropsPerLane) {
 				x.DropKept(id)
 			}

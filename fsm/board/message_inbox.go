@@ -29,6 +29,10 @@ const fieldReadAhead = "messages"
 
 // markRead moves read positions. It takes no rev, so that reading messages wakes nobody who waits for changes.
 func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
+	if x.Command().Actor.GetJob() != nil { // the positions of the name are not the job's to move
+		markNewsOfLoop(x, o.Loop, min(o.ThroughRev, x.Head()))
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
+	}
 	last := slices.Max(append([]uint64{o.ThroughMessage}, o.Messages...))
 	if last >= x.NextSequence() { // no such message exists yet, and marking it would hide messages that are still to come
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(last)}
@@ -76,12 +80,16 @@ func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 	for _, w := range positions {
 		x.PutWatermark(w)
 	}
-	if l := x.Loop(o.Loop); l.GetPrincipal() == Caller(x) && rev > l.GetNewsRev() {
+	markNewsOfLoop(x, o.Loop, rev)
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
+}
+
+func markNewsOfLoop(x *state.Txn, loop string, rev uint64) {
+	if l := x.Loop(loop); l.GetPrincipal() == Caller(x) && rev > l.GetNewsRev() {
 		l = state.CloneLoop(l)
 		l.NewsRev = rev
 		x.PutLoop(l)
 	}
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
 
 // isCallersLatest tells whether a is the latest attempt at its item, and belongs to the caller.

@@ -38,7 +38,8 @@ func anyOf(roles ...boardpb.Role) role {
 
 func anyBut(roles ...boardpb.Role) role {
 	return role{"worker", func(a *boardpb.Actor) bool {
-		return slices.ContainsFunc(a.GetRoles(), func(r boardpb.Role) bool { return !slices.Contains(roles, r) })
+		// A job's worker had such a role, although the job does not get it.
+		return a.GetJob() != nil || slices.ContainsFunc(a.GetRoles(), func(r boardpb.Role) bool { return !slices.Contains(roles, r) })
 	}}
 }
 
@@ -64,12 +65,15 @@ func permit(a *boardpb.Actor, arm any) *boardpb.Result {
 // being an operator, or answers nil. It comes before everything: until then nothing may count for the
 // one who was named.
 func MayAct(cluster *boardpb.ClusterRecord, c *boardpb.Command) *boardpb.Result {
+	if r := confineJob(c); r != nil {
+		return r
+	}
 	onlyScrubs := c.GetScrub() != nil && !c.GetScrub().Backups // as any erasure does, however little its credential reaches
 	if c.GetForgetLanes() != nil || onlyScrubs {
 		if r := Holds(cluster, c.Actor); r != nil {
 			return r
 		}
-	} else if c.Actor.GetCredential() != "" {
+	} else if IsChecked(c.Actor) {
 		want := reachOf(c)
 		if o := c.GetInvalidate(); o != nil && !invalidatingNeedsWholeBoard(cluster) {
 			if ref, why := state.ParseRef(o.Ref); why == "" && ref.Kind == state.RefKey {
@@ -80,7 +84,8 @@ func MayAct(cluster *boardpb.ClusterRecord, c *boardpb.Command) *boardpb.Result 
 			return r
 		}
 	}
-	if c.Actor.GetActingFor() != "" && !state.HasRole(c.Actor, boardpb.Role_ROLE_OPERATOR) {
+	// A job keeps both names of an operator who acted as its worker, but not the role.
+	if c.Actor.GetActingFor() != "" && c.Actor.Job == nil && !state.HasRole(c.Actor, boardpb.Role_ROLE_OPERATOR) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "operator"}
 	}
 	return nil

@@ -13,7 +13,9 @@ import (
 
 // backlogID puts the caller's name before the id of a list, so that one producer cannot make the board skip the items of
 // another.
-func backlogID(x *state.Txn, b *boardpb.Backlog) string { return callerOf(x).principal + "!" + b.Id }
+func backlogID(x *state.Txn, b *boardpb.Backlog) string {
+	return state.Requester(x.Command().Actor) + "!" + b.Id
+}
 
 // isComplete tells that the producer has sent the whole list. The board may have skipped some of its rows.
 func isComplete(b *boardpb.Backlog) bool { return max(b.Offset, b.Sent) >= b.Total }

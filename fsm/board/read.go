@@ -177,7 +177,7 @@ func listUnder(b *state.Board, prefix string, limit uint32, after string, read i
 		return nil, "", checkAfter(state.CheckKey(after))
 	}
 	page := newPage(limit, listDefault, listMax)
-	if k := b.Key(key); holdsValue(b, key, k) && after < key && page.fits(0) {
+	if k := b.Key(key); holdsValue(b, key, k) && b.Scope().Reaches(key) && after < key && page.fits(0) {
 		items = append(items, read(b.Schema().Find(key), k))
 	}
 	if none {
@@ -190,7 +190,7 @@ func listUnder(b *state.Board, prefix string, limit uint32, after string, read i
 // listed walks the keys of a pattern for one page.
 func listed(b *state.Board, page *page, p state.Pattern, after string, read itemReader) (items []Item, next string) {
 	last, scanned := after, 0
-	b.Keys(start(p, after), func(key string, k *state.Key) bool {
+	b.ReachedKeys(start(p, after), func(key string, k *state.Key) bool {
 		if !strings.HasPrefix(key, p.Prefix()) {
 			return false
 		}

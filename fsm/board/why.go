@@ -242,6 +242,9 @@ func whyMarks(b *state.Board, e *boardpb.Entry) (rows []WhyRow) {
 	var citing []string
 	more := false
 	b.CitedBy(state.EntryRef(e), func(by string) bool {
+		if b.Scope().HidesName(by) {
+			return true
+		}
 		if more = len(citing) == whyCiting; !more {
 			citing = append(citing, by)
 		}

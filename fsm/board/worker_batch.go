@@ -101,7 +101,7 @@ type toldEnding struct {
 func (s *Steps) Begin(x *state.Txn) {
 	c := x.Command()
 	s.batch, s.stepsSoFar = c, stepsSoFar{kept: s.kept[:0]}
-	s.scoped = len(CredentialByID(x.Cluster(), c.Actor.GetCredential()).GetKeys()) > 0
+	s.scoped = c.Actor.GetJob() != nil || len(CredentialByID(x.Cluster(), c.Actor.GetCredential()).GetKeys()) > 0
 }
 
 // Command returns a step as the command that it would be alone. It is valid until the next call.

@@ -1581,6 +1581,7 @@ type Actor struct {
 	Roles         []Role                 `protobuf:"varint,2,rep,packed,name=roles,proto3,enum=raftboard.board.v1.Role" json:"roles,omitempty"` // what that credential may do
 	ActingFor     string                 `protobuf:"bytes,3,opt,name=acting_for,json=actingFor,proto3" json:"acting_for,omitempty"`             // an operator acting as this principal; both are recorded
 	Credential    string                 `protobuf:"bytes,4,opt,name=credential,proto3" json:"credential,omitempty"`                            // id of the credential, whose scope and end hold when the command is applied; "": none has a record
+	Job           *JobRights             `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`                                          // set if it is the credential of a job; the other fields are then those of its worker (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1641,6 +1642,13 @@ func (x *Actor) GetCredential() string {
 		return x.Credential
 	}
 	return ""
+}
+
+func (x *Actor) GetJob() *JobRights {
+	if x != nil {
+		return x.Job
+	}
+	return nil
 }
 
 // Credential lets somebody in: by a secret, of which only the digest is here, or by a certificate.
@@ -13914,6 +13922,7 @@ type Loop struct {
 	Process       *Process               `protobuf:"bytes,20,opt,name=process,proto3" json:"process,omitempty"`                               // feature level 4
 	HeldTogether  string                 `protobuf:"bytes,21,opt,name=held_together,json=heldTogether,proto3" json:"held_together,omitempty"` // once it has held two items at a time: a pattern that covers those and all that it has had since (feature level 7)
 	NewsRev       uint64                 `protobuf:"varint,22,opt,name=news_rev,json=newsRev,proto3" json:"news_rev,omitempty"`               // its own read position in the news, which begins as that of its principal (feature level 7)
+	Credential    string                 `protobuf:"bytes,23,opt,name=credential,proto3" json:"credential,omitempty"`                         // the id of the one that opened it, if that has a record (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14100,6 +14109,13 @@ func (x *Loop) GetNewsRev() uint64 {
 		return x.NewsRev
 	}
 	return 0
+}
+
+func (x *Loop) GetCredential() string {
+	if x != nil {
+		return x.Credential
+	}
+	return ""
 }
 
 // Wait is a claim that waits for what is in its way (SPEC LS-16), or a loop that waits for news (SM-40).
@@ -19175,7 +19191,7 @@ var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\x1a\x16fsm/pb/schedules.proto\x1a\x12fsm/pb/waits.proto\x1a\x12fsm/pb/erase.proto\x1a\x13fsm/pb/groups.proto\x1a\x12fsm/pb/scope.proto\x1a\x13fsm/pb/pieces.proto\"\x94\x01\n" +
+	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\x1a\x16fsm/pb/schedules.proto\x1a\x12fsm/pb/waits.proto\x1a\x12fsm/pb/erase.proto\x1a\x13fsm/pb/groups.proto\x1a\x12fsm/pb/scope.proto\x1a\x13fsm/pb/pieces.proto\"\xc5\x01\n" +
 	"\x05Actor\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12.\n" +
 	"\x05roles\x18\x02 \x03(\x0e2\x18.raftboard.board.v1.RoleR\x05roles\x12\x1d\n" +
@@ -19183,7 +19199,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"acting_for\x18\x03 \x01(\tR\tactingFor\x12\x1e\n" +
 	"\n" +
 	"credential\x18\x04 \x01(\tR\n" +
-	"credential\"\xc9\x03\n" +
+	"credential\x12/\n" +
+	"\x03job\x18\x05 \x01(\v2\x1d.raftboard.board.v1.JobRightsR\x03job\"\xc9\x03\n" +
 	"\n" +
 	"Credential\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
@@ -20422,7 +20439,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\awall_ms\x18\x05 \x01(\x03R\x06wallMs\x12\x19\n" +
 	"\btold_seq\x18\x06 \x01(\x04R\atoldSeq\x12\x19\n" +
 	"\btold_key\x18\a \x01(\tR\atoldKey\x12\x10\n" +
-	"\x03rev\x18\b \x01(\x04R\x03rev\"\xc0\x05\n" +
+	"\x03rev\x18\b \x01(\x04R\x03rev\"\xe0\x05\n" +
 	"\x04Loop\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x14\n" +
@@ -20449,7 +20466,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06untold\x18\x13 \x03(\v2\x19.raftboard.board.v1.EndedR\x06untold\x125\n" +
 	"\aprocess\x18\x14 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\x12#\n" +
 	"\rheld_together\x18\x15 \x01(\tR\fheldTogether\x12\x19\n" +
-	"\bnews_rev\x18\x16 \x01(\x04R\anewsRev\"\xa5\x04\n" +
+	"\bnews_rev\x18\x16 \x01(\x04R\anewsRev\x12\x1e\n" +
+	"\n" +
+	"credential\x18\x17 \x01(\tR\n" +
+	"credential\"\xa5\x04\n" +
 	"\x04Wait\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12/\n" +
 	"\x05claim\x18\x02 \x01(\v2\x19.raftboard.board.v1.ClaimR\x05claim\x121\n" +
@@ -21468,409 +21488,411 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Floor)(nil),            // 164: raftboard.board.v1.Floor
 	(*DigestAt)(nil),         // 165: raftboard.board.v1.DigestAt
 	(*Wording)(nil),          // 166: raftboard.board.v1.Wording
-	(*Report)(nil),           // 167: raftboard.board.v1.Report
-	(*Stripped)(nil),         // 168: raftboard.board.v1.Stripped
-	(*Post)(nil),             // 169: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 170: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 171: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 172: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 173: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 174: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 175: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 176: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 177: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 178: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 179: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 180: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 181: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 182: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 183: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 184: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 185: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 186: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 187: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 188: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 189: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 190: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 191: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 192: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 193: raftboard.board.v1.AttachmentSweep
-	(*StoreSteps)(nil),       // 194: raftboard.board.v1.StoreSteps
-	(*AddCounts)(nil),        // 195: raftboard.board.v1.AddCounts
-	(*ScheduleDue)(nil),      // 196: raftboard.board.v1.ScheduleDue
-	(*WaitFor)(nil),          // 197: raftboard.board.v1.WaitFor
-	(*RepeatChildren)(nil),   // 198: raftboard.board.v1.RepeatChildren
-	(*LendBudget)(nil),       // 199: raftboard.board.v1.LendBudget
-	(*Erase)(nil),            // 200: raftboard.board.v1.Erase
-	(*Scrub)(nil),            // 201: raftboard.board.v1.Scrub
-	(*ScopeLease)(nil),       // 202: raftboard.board.v1.ScopeLease
-	(*Emit)(nil),             // 203: raftboard.board.v1.Emit
-	(*Process)(nil),          // 204: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 205: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 206: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 207: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 208: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 209: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 210: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 211: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 212: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 213: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 214: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 215: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 216: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 217: raftboard.board.v1.Watermark
-	(*File)(nil),             // 218: raftboard.board.v1.File
-	(*FileChange)(nil),       // 219: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 220: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 221: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 222: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 223: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 224: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 225: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 226: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 227: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 228: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 229: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 230: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 231: raftboard.board.v1.Awaited
-	(*AskedKeys)(nil),        // 232: raftboard.board.v1.AskedKeys
-	(*GroupRule)(nil),        // 233: raftboard.board.v1.GroupRule
-	(*LeaseScope)(nil),       // 234: raftboard.board.v1.LeaseScope
-	(*StoredPiece)(nil),      // 235: raftboard.board.v1.StoredPiece
+	(*JobRights)(nil),        // 167: raftboard.board.v1.JobRights
+	(*Report)(nil),           // 168: raftboard.board.v1.Report
+	(*Stripped)(nil),         // 169: raftboard.board.v1.Stripped
+	(*Post)(nil),             // 170: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 171: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 172: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 173: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 174: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 175: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 176: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 177: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 178: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 179: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 180: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 181: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 182: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 183: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 184: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 185: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 186: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 187: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 188: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 189: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 190: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 191: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 192: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 193: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 194: raftboard.board.v1.AttachmentSweep
+	(*StoreSteps)(nil),       // 195: raftboard.board.v1.StoreSteps
+	(*AddCounts)(nil),        // 196: raftboard.board.v1.AddCounts
+	(*ScheduleDue)(nil),      // 197: raftboard.board.v1.ScheduleDue
+	(*WaitFor)(nil),          // 198: raftboard.board.v1.WaitFor
+	(*RepeatChildren)(nil),   // 199: raftboard.board.v1.RepeatChildren
+	(*LendBudget)(nil),       // 200: raftboard.board.v1.LendBudget
+	(*Erase)(nil),            // 201: raftboard.board.v1.Erase
+	(*Scrub)(nil),            // 202: raftboard.board.v1.Scrub
+	(*ScopeLease)(nil),       // 203: raftboard.board.v1.ScopeLease
+	(*Emit)(nil),             // 204: raftboard.board.v1.Emit
+	(*Process)(nil),          // 205: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 206: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 207: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 208: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 209: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 210: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 211: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 212: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 213: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 214: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 215: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 216: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 217: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 218: raftboard.board.v1.Watermark
+	(*File)(nil),             // 219: raftboard.board.v1.File
+	(*FileChange)(nil),       // 220: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 221: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 222: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 223: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 224: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 225: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 226: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 227: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 228: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 229: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 230: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 231: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 232: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 233: raftboard.board.v1.AskedKeys
+	(*GroupRule)(nil),        // 234: raftboard.board.v1.GroupRule
+	(*LeaseScope)(nil),       // 235: raftboard.board.v1.LeaseScope
+	(*StoredPiece)(nil),      // 236: raftboard.board.v1.StoredPiece
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
-	0,   // 1: raftboard.board.v1.Credential.roles:type_name -> raftboard.board.v1.Role
-	21,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
-	23,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
-	19,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
-	25,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	167, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
-	168, // 7: raftboard.board.v1.Command.stripped:type_name -> raftboard.board.v1.Stripped
-	24,  // 8: raftboard.board.v1.Command.trace:type_name -> raftboard.board.v1.TraceContext
-	26,  // 9: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
-	27,  // 10: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
-	28,  // 11: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
-	29,  // 12: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
-	30,  // 13: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
-	31,  // 14: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	35,  // 15: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	36,  // 16: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	37,  // 17: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	38,  // 18: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	39,  // 19: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	40,  // 20: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	41,  // 21: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	42,  // 22: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
-	32,  // 23: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
-	33,  // 24: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	34,  // 25: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
-	44,  // 26: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	47,  // 27: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	48,  // 28: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	43,  // 29: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	49,  // 30: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	50,  // 31: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	51,  // 32: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	55,  // 33: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	59,  // 34: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	56,  // 35: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	57,  // 36: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	60,  // 37: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 38: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	63,  // 39: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	64,  // 40: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	65,  // 41: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	66,  // 42: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	69,  // 43: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	70,  // 44: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	71,  // 45: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	62,  // 46: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	72,  // 47: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	75,  // 48: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	100, // 49: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	104, // 50: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	105, // 51: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	106, // 52: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	107, // 53: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	108, // 54: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	109, // 55: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	110, // 56: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	111, // 57: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	169, // 58: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	170, // 59: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	171, // 60: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	172, // 61: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	173, // 62: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	174, // 63: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	175, // 64: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	176, // 65: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	177, // 66: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	178, // 67: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	179, // 68: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	180, // 69: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	181, // 70: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	182, // 71: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	183, // 72: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	184, // 73: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	185, // 74: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	186, // 75: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	187, // 76: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	78,  // 77: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	79,  // 78: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	80,  // 79: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	83,  // 80: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	97,  // 81: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	98,  // 82: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	188, // 83: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
-	67,  // 84: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	91,  // 85: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
-	92,  // 86: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	167, // 87: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	189, // 88: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	190, // 89: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	191, // 90: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	192, // 91: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	193, // 92: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	194, // 93: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	195, // 94: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
-	196, // 95: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
-	197, // 96: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
-	198, // 97: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
-	199, // 98: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
-	200, // 99: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
-	201, // 100: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
-	202, // 101: raftboard.board.v1.Command.scope_lease:type_name -> raftboard.board.v1.ScopeLease
-	203, // 102: raftboard.board.v1.Command.emit:type_name -> raftboard.board.v1.Emit
-	138, // 103: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	20,  // 104: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	117, // 105: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	117, // 106: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	204, // 107: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	45,  // 108: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	46,  // 109: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 110: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 111: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	205, // 112: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	46,  // 113: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 114: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	205, // 115: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	53,  // 116: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	46,  // 117: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	49,  // 118: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	50,  // 119: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	51,  // 120: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	60,  // 121: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	64,  // 122: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	65,  // 123: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	66,  // 124: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	107, // 125: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	169, // 126: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	177, // 127: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	178, // 128: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	179, // 129: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	180, // 130: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	181, // 131: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	182, // 132: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	189, // 133: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	190, // 134: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	52,  // 135: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	54,  // 136: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	58,  // 137: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	206, // 138: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	61,  // 139: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	205, // 140: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	207, // 141: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	68,  // 142: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	65,  // 143: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	66,  // 144: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	64,  // 145: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	61,  // 146: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	194, // 147: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	203, // 148: raftboard.board.v1.WorkStep.emit:type_name -> raftboard.board.v1.Emit
-	73,  // 149: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	74,  // 150: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	46,  // 151: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	205, // 152: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 153: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 154: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	16,  // 155: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
-	76,  // 156: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	76,  // 157: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	76,  // 158: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	81,  // 159: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	81,  // 160: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	208, // 161: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	84,  // 162: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	86,  // 163: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	209, // 164: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	86,  // 165: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 166: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	89,  // 167: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	87,  // 168: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	86,  // 169: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	88,  // 170: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 171: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	210, // 172: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 173: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	94,  // 174: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	210, // 175: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	211, // 176: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	95,  // 177: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	93,  // 178: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	205, // 179: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	128, // 180: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	46,  // 181: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	101, // 182: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	102, // 183: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	103, // 184: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	46,  // 185: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	103, // 186: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 187: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 188: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	102, // 189: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	103, // 190: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 191: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	115, // 192: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	212, // 193: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 194: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	46,  // 195: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	205, // 196: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	121, // 197: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	124, // 198: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	129, // 199: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	119, // 200: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 201: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 202: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 203: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	125, // 204: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	90,  // 205: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	128, // 206: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	213, // 207: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	127, // 208: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 209: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	129, // 210: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	17,  // 211: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	131, // 212: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 213: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 214: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	133, // 215: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	204, // 216: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	60,  // 217: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 218: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	185, // 219: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	97,  // 220: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 221: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 222: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 223: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 224: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 225: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 226: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	139, // 227: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	138, // 228: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	20,  // 229: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	74,  // 230: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	143, // 231: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	146, // 232: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	145, // 233: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	18,  // 234: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	23,  // 235: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	125, // 236: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	151, // 237: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 238: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 239: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	166, // 240: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	125, // 241: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	149, // 242: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	133, // 243: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	153, // 244: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	150, // 245: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 246: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	151, // 247: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	152, // 248: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	133, // 249: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 250: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	90,  // 251: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	99,  // 252: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	205, // 253: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	124, // 254: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	123, // 255: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	214, // 256: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	77,  // 257: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
-	24,  // 258: raftboard.board.v1.Result.trace:type_name -> raftboard.board.v1.TraceContext
-	12,  // 259: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 260: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	140, // 261: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	117, // 262: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	141, // 263: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	215, // 264: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	112, // 265: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	113, // 266: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 267: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 268: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	161, // 269: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	155, // 270: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	118, // 271: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	126, // 272: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	134, // 273: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	136, // 274: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	137, // 275: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	160, // 276: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	165, // 277: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	159, // 278: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	119, // 279: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	120, // 280: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	122, // 281: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	142, // 282: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	164, // 283: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	41,  // 284: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	112, // 285: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	113, // 286: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	114, // 287: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	158, // 288: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	157, // 289: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	112, // 290: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	156, // 291: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	135, // 292: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	216, // 293: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	217, // 294: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	218, // 295: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	219, // 296: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	220, // 297: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	221, // 298: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	163, // 299: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	118, // 300: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	144, // 301: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	85,  // 302: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	147, // 303: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	148, // 304: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	93,  // 305: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	96,  // 306: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	222, // 307: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	223, // 308: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	224, // 309: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	225, // 310: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	226, // 311: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	227, // 312: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	228, // 313: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	130, // 314: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	132, // 315: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	82,  // 316: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	229, // 317: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	230, // 318: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	231, // 319: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	232, // 320: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	116, // 321: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
-	233, // 322: raftboard.board.v1.SnapshotRecord.group_rule:type_name -> raftboard.board.v1.GroupRule
-	234, // 323: raftboard.board.v1.SnapshotRecord.lease_scope:type_name -> raftboard.board.v1.LeaseScope
-	235, // 324: raftboard.board.v1.SnapshotRecord.piece:type_name -> raftboard.board.v1.StoredPiece
-	23,  // 325: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	140, // 326: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	327, // [327:327] is the sub-list for method output_type
-	327, // [327:327] is the sub-list for method input_type
-	327, // [327:327] is the sub-list for extension type_name
-	327, // [327:327] is the sub-list for extension extendee
-	0,   // [0:327] is the sub-list for field type_name
+	167, // 1: raftboard.board.v1.Actor.job:type_name -> raftboard.board.v1.JobRights
+	0,   // 2: raftboard.board.v1.Credential.roles:type_name -> raftboard.board.v1.Role
+	21,  // 3: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
+	23,  // 4: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
+	19,  // 5: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
+	25,  // 6: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
+	168, // 7: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	169, // 8: raftboard.board.v1.Command.stripped:type_name -> raftboard.board.v1.Stripped
+	24,  // 9: raftboard.board.v1.Command.trace:type_name -> raftboard.board.v1.TraceContext
+	26,  // 10: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
+	27,  // 11: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
+	28,  // 12: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
+	29,  // 13: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
+	30,  // 14: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
+	31,  // 15: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
+	35,  // 16: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	36,  // 17: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	37,  // 18: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	38,  // 19: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	39,  // 20: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	40,  // 21: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	41,  // 22: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	42,  // 23: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	32,  // 24: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
+	33,  // 25: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
+	34,  // 26: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
+	44,  // 27: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	47,  // 28: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	48,  // 29: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	43,  // 30: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	49,  // 31: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	50,  // 32: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	51,  // 33: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	55,  // 34: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	59,  // 35: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	56,  // 36: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	57,  // 37: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	60,  // 38: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 39: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	63,  // 40: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	64,  // 41: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	65,  // 42: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	66,  // 43: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	69,  // 44: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	70,  // 45: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	71,  // 46: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	62,  // 47: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	72,  // 48: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	75,  // 49: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	100, // 50: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	104, // 51: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	105, // 52: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	106, // 53: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	107, // 54: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	108, // 55: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	109, // 56: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	110, // 57: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	111, // 58: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	170, // 59: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	171, // 60: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	172, // 61: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	173, // 62: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	174, // 63: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	175, // 64: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	176, // 65: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	177, // 66: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	178, // 67: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	179, // 68: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	180, // 69: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	181, // 70: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	182, // 71: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	183, // 72: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	184, // 73: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	185, // 74: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	186, // 75: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	187, // 76: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	188, // 77: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	78,  // 78: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	79,  // 79: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	80,  // 80: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	83,  // 81: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	97,  // 82: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	98,  // 83: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	189, // 84: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	67,  // 85: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
+	91,  // 86: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	92,  // 87: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	168, // 88: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	190, // 89: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	191, // 90: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	192, // 91: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	193, // 92: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	194, // 93: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	195, // 94: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	196, // 95: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
+	197, // 96: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
+	198, // 97: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
+	199, // 98: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
+	200, // 99: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
+	201, // 100: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
+	202, // 101: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
+	203, // 102: raftboard.board.v1.Command.scope_lease:type_name -> raftboard.board.v1.ScopeLease
+	204, // 103: raftboard.board.v1.Command.emit:type_name -> raftboard.board.v1.Emit
+	138, // 104: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	20,  // 105: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	117, // 106: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	117, // 107: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	205, // 108: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	45,  // 109: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	46,  // 110: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 111: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 112: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	206, // 113: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	46,  // 114: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 115: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	206, // 116: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	53,  // 117: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	46,  // 118: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	49,  // 119: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	50,  // 120: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	51,  // 121: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	60,  // 122: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	64,  // 123: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	65,  // 124: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	66,  // 125: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	107, // 126: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	170, // 127: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	178, // 128: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	179, // 129: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	180, // 130: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	181, // 131: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	182, // 132: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	183, // 133: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	190, // 134: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	191, // 135: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	52,  // 136: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	54,  // 137: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	58,  // 138: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	207, // 139: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	61,  // 140: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	206, // 141: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	208, // 142: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	68,  // 143: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	65,  // 144: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	66,  // 145: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	64,  // 146: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	61,  // 147: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	195, // 148: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	204, // 149: raftboard.board.v1.WorkStep.emit:type_name -> raftboard.board.v1.Emit
+	73,  // 150: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	74,  // 151: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	46,  // 152: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	206, // 153: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 154: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 155: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	16,  // 156: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
+	76,  // 157: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	76,  // 158: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	76,  // 159: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	81,  // 160: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	81,  // 161: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	209, // 162: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	84,  // 163: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	86,  // 164: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	210, // 165: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	86,  // 166: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 167: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	89,  // 168: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	87,  // 169: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	86,  // 170: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	88,  // 171: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 172: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	211, // 173: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 174: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	94,  // 175: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	211, // 176: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	212, // 177: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	95,  // 178: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	93,  // 179: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	206, // 180: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	128, // 181: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	46,  // 182: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	101, // 183: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	102, // 184: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	103, // 185: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	46,  // 186: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	103, // 187: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 188: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 189: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	102, // 190: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	103, // 191: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 192: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	115, // 193: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	213, // 194: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 195: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	46,  // 196: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	206, // 197: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	121, // 198: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	124, // 199: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	129, // 200: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	119, // 201: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 202: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 203: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 204: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	125, // 205: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	90,  // 206: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	128, // 207: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	214, // 208: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	127, // 209: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 210: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	129, // 211: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	17,  // 212: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	131, // 213: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 214: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 215: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	133, // 216: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	205, // 217: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	60,  // 218: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 219: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	186, // 220: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	97,  // 221: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 222: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 223: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 224: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 225: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 226: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 227: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	139, // 228: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	138, // 229: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	20,  // 230: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	74,  // 231: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	143, // 232: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	146, // 233: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	145, // 234: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	18,  // 235: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	23,  // 236: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	125, // 237: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	151, // 238: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 239: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 240: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	166, // 241: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	125, // 242: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	149, // 243: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	133, // 244: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	153, // 245: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	150, // 246: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 247: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	151, // 248: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	152, // 249: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	133, // 250: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 251: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	90,  // 252: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	99,  // 253: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	206, // 254: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	124, // 255: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	123, // 256: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	215, // 257: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	77,  // 258: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
+	24,  // 259: raftboard.board.v1.Result.trace:type_name -> raftboard.board.v1.TraceContext
+	12,  // 260: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 261: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	140, // 262: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	117, // 263: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	141, // 264: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	216, // 265: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	112, // 266: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	113, // 267: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 268: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 269: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	161, // 270: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	155, // 271: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	118, // 272: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	126, // 273: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	134, // 274: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	136, // 275: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	137, // 276: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	160, // 277: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	165, // 278: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	159, // 279: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	119, // 280: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	120, // 281: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	122, // 282: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	142, // 283: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	164, // 284: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	41,  // 285: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	112, // 286: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	113, // 287: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	114, // 288: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	158, // 289: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	157, // 290: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	112, // 291: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	156, // 292: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	135, // 293: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	217, // 294: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	218, // 295: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	219, // 296: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	220, // 297: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	221, // 298: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	222, // 299: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	163, // 300: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	118, // 301: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	144, // 302: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	85,  // 303: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	147, // 304: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	148, // 305: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	93,  // 306: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	96,  // 307: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	223, // 308: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	224, // 309: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	225, // 310: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	226, // 311: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	227, // 312: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	228, // 313: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	229, // 314: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	130, // 315: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	132, // 316: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	82,  // 317: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	230, // 318: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	231, // 319: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	232, // 320: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	233, // 321: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	116, // 322: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
+	234, // 323: raftboard.board.v1.SnapshotRecord.group_rule:type_name -> raftboard.board.v1.GroupRule
+	235, // 324: raftboard.board.v1.SnapshotRecord.lease_scope:type_name -> raftboard.board.v1.LeaseScope
+	236, // 325: raftboard.board.v1.SnapshotRecord.piece:type_name -> raftboard.board.v1.StoredPiece
+	23,  // 326: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	140, // 327: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	328, // [328:328] is the sub-list for method output_type
+	328, // [328:328] is the sub-list for method input_type
+	328, // [328:328] is the sub-list for extension type_name
+	328, // [328:328] is the sub-list for extension extendee
+	0,   // [0:328] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }

@@ -23,11 +23,16 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ScopeLease gives the job of a lease a credential. Only the holder may send it.
+// ScopeLease gives the job of a lease a credential. Only the holder may send it. A lease may have several, so a holder that has
+// lost an answer can ask again with another secret.
 type ScopeLease struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	SecretSum     []byte                 `protobuf:"bytes,3,opt,name=secret_sum,json=secretSum,proto3" json:"secret_sum,omitempty"`     // SHA-256 of the job's token
+	Pattern       string                 `protobuf:"bytes,4,opt,name=pattern,proto3" json:"pattern,omitempty"`                          // the worker's; the key's segment at its first whole * is the job's group
+	Scope         []string               `protobuf:"bytes,5,rep,name=scope,proto3" json:"scope,omitempty"`                              // patterns of further keys, in which {group} stands for that group
+	OnlyChecks    bool                   `protobuf:"varint,6,opt,name=only_checks,json=onlyChecks,proto3" json:"only_checks,omitempty"` // instead of the first three fields: only tell whether the caller could use this scope
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -76,10 +81,45 @@ func (x *ScopeLease) GetGeneration() uint64 {
 	return 0
 }
 
-// LeaseScope is the credential of the job that holds an item.
+func (x *ScopeLease) GetSecretSum() []byte {
+	if x != nil {
+		return x.SecretSum
+	}
+	return nil
+}
+
+func (x *ScopeLease) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *ScopeLease) GetScope() []string {
+	if x != nil {
+		return x.Scope
+	}
+	return nil
+}
+
+func (x *ScopeLease) GetOnlyChecks() bool {
+	if x != nil {
+		return x.OnlyChecks
+	}
+	return false
+}
+
+// LeaseScope is one credential of the job that holds an item.
 type LeaseScope struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	SecretSum     []byte                 `protobuf:"bytes,3,opt,name=secret_sum,json=secretSum,proto3" json:"secret_sum,omitempty"`
+	Keys          []string               `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`           // the patterns that it reaches
+	Principal     string                 `protobuf:"bytes,5,opt,name=principal,proto3" json:"principal,omitempty"` // this and the next two are those of the actor that asked for it
+	ActingFor     string                 `protobuf:"bytes,6,opt,name=acting_for,json=actingFor,proto3" json:"acting_for,omitempty"`
+	Credential    string                 `protobuf:"bytes,7,opt,name=credential,proto3" json:"credential,omitempty"`
+	HasWorkerRole bool                   `protobuf:"varint,8,opt,name=has_worker_role,json=hasWorkerRole,proto3" json:"has_worker_role,omitempty"` // that actor had it; a job gets no other role
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -121,20 +161,191 @@ func (x *LeaseScope) GetKey() string {
 	return ""
 }
 
+func (x *LeaseScope) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *LeaseScope) GetSecretSum() []byte {
+	if x != nil {
+		return x.SecretSum
+	}
+	return nil
+}
+
+func (x *LeaseScope) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *LeaseScope) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *LeaseScope) GetActingFor() string {
+	if x != nil {
+		return x.ActingFor
+	}
+	return ""
+}
+
+func (x *LeaseScope) GetCredential() string {
+	if x != nil {
+		return x.Credential
+	}
+	return ""
+}
+
+func (x *LeaseScope) GetHasWorkerRole() bool {
+	if x != nil {
+		return x.HasWorkerRole
+	}
+	return false
+}
+
+// JobRights confines an actor to what the credential of a job may do.
+type JobRights struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Board         string                 `protobuf:"bytes,1,opt,name=board,proto3" json:"board,omitempty"`
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	Loop          string                 `protobuf:"bytes,4,opt,name=loop,proto3" json:"loop,omitempty"` // that holds the lease
+	Keys          []string               `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty"`
+	Id            uint64                 `protobuf:"fixed64,6,opt,name=id,proto3" json:"id,omitempty"`                 // the beginning of secret_sum, which tells the credentials of a lease apart
+	Incarnation   string                 `protobuf:"bytes,7,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // of the board
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobRights) Reset() {
+	*x = JobRights{}
+	mi := &file_fsm_pb_scope_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobRights) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobRights) ProtoMessage() {}
+
+func (x *JobRights) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_scope_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobRights.ProtoReflect.Descriptor instead.
+func (*JobRights) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_scope_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *JobRights) GetBoard() string {
+	if x != nil {
+		return x.Board
+	}
+	return ""
+}
+
+func (x *JobRights) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *JobRights) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *JobRights) GetLoop() string {
+	if x != nil {
+		return x.Loop
+	}
+	return ""
+}
+
+func (x *JobRights) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *JobRights) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *JobRights) GetIncarnation() string {
+	if x != nil {
+		return x.Incarnation
+	}
+	return ""
+}
+
 var File_fsm_pb_scope_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_scope_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/scope.proto\x12\x12raftboard.board.v1\">\n" +
+	"\x12fsm/pb/scope.proto\x12\x12raftboard.board.v1\"\xae\x01\n" +
 	"\n" +
 	"ScopeLease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
-	"generation\"\x1e\n" +
+	"generation\x12\x1d\n" +
+	"\n" +
+	"secret_sum\x18\x03 \x01(\fR\tsecretSum\x12\x18\n" +
+	"\apattern\x18\x04 \x01(\tR\apattern\x12\x14\n" +
+	"\x05scope\x18\x05 \x03(\tR\x05scope\x12\x1f\n" +
+	"\vonly_checks\x18\x06 \x01(\bR\n" +
+	"onlyChecks\"\xf6\x01\n" +
 	"\n" +
 	"LeaseScope\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03keyB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\x04R\n" +
+	"generation\x12\x1d\n" +
+	"\n" +
+	"secret_sum\x18\x03 \x01(\fR\tsecretSum\x12\x12\n" +
+	"\x04keys\x18\x04 \x03(\tR\x04keys\x12\x1c\n" +
+	"\tprincipal\x18\x05 \x01(\tR\tprincipal\x12\x1d\n" +
+	"\n" +
+	"acting_for\x18\x06 \x01(\tR\tactingFor\x12\x1e\n" +
+	"\n" +
+	"credential\x18\a \x01(\tR\n" +
+	"credential\x12&\n" +
+	"\x0fhas_worker_role\x18\b \x01(\bR\rhasWorkerRole\"\xad\x01\n" +
+	"\tJobRights\x12\x14\n" +
+	"\x05board\x18\x01 \x01(\tR\x05board\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x04R\n" +
+	"generation\x12\x12\n" +
+	"\x04loop\x18\x04 \x01(\tR\x04loop\x12\x12\n" +
+	"\x04keys\x18\x05 \x03(\tR\x04keys\x12\x0e\n" +
+	"\x02id\x18\x06 \x01(\x06R\x02id\x12 \n" +
+	"\vincarnation\x18\a \x01(\tR\vincarnationB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_scope_proto_rawDescOnce sync.Once
@@ -148,10 +359,11 @@ func file_fsm_pb_scope_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_scope_proto_rawDescData
 }
 
-var file_fsm_pb_scope_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_fsm_pb_scope_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_fsm_pb_scope_proto_goTypes = []any{
 	(*ScopeLease)(nil), // 0: raftboard.board.v1.ScopeLease
 	(*LeaseScope)(nil), // 1: raftboard.board.v1.LeaseScope
+	(*JobRights)(nil),  // 2: raftboard.board.v1.JobRights
 }
 var file_fsm_pb_scope_proto_depIdxs = []int32{
 	0, // [0:0] is the sub-list for method output_type
@@ -172,7 +384,7 @@ func file_fsm_pb_scope_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_scope_proto_rawDesc), len(file_fsm_pb_scope_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -14,7 +14,7 @@ func copyLoop(to, l *boardpb.Loop) *boardpb.Loop {
 	to.CheckTMs, to.RenewedTMs, to.RenewedFloor, to.Floor = l.CheckTMs, l.RenewedTMs, l.RenewedFloor, l.Floor
 	to.State, to.EndedTMs, to.EndedWallMs, to.EndedWhy = l.State, l.EndedTMs, l.EndedWallMs, l.EndedWhy
 	to.Holds, to.Untold, to.Process, to.HeldTogether = l.Holds, l.Untold, l.Process, l.HeldTogether
-	to.NewsRev = l.NewsRev
+	to.NewsRev, to.Credential = l.NewsRev, l.Credential
 	return to
 }
 

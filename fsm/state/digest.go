@@ -193,6 +193,7 @@ func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 	}
 	e.textField(22, v.HeldTogether) // 21 marks the process
 	e.added(23, v.NewsRev)
+	e.textField(24, v.Credential)
 	return e.sum()
 }
 

@@ -239,6 +239,7 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 
 // constant: the same for feature level 7.
 var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
+	"Actor":            5,
 	"AskedKeys":        1,
 	"AttachmentSweep":  4,
 	"AttemptLog":       29,
@@ -257,6 +258,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"StoredPiece":      1,
 	"Invalidation":     10,
 	"Item":             14,
+	"JobRights":        1,
 	"JobStep":          9,
 	"JobWait":          33,
 	"Lineage":          15,

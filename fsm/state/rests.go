@@ -28,7 +28,9 @@ func (b *Board) Mark(e *boardpb.Entry) *boardpb.Mark {
 	m.Invalidation = b.Invalidation(m.Ref)
 	if len(e.Cites) > 0 || b.ancestryOf(m.Ref) != nil {
 		rests := b.restsOn(m.Ref, e)
-		m.RestsOn, m.More = slices.Clone(rests.on), rests.more
+		// A reader who may not learn of a source is still warned, as of a record whose validity is not known.
+		m.RestsOn = slices.DeleteFunc(slices.Clone(rests.on), b.reader.HidesName)
+		m.More = rests.more || len(m.RestsOn) < len(rests.on)
 	}
 	if m.Invalidation == nil && len(m.RestsOn) == 0 && !m.More {
 		return nil

@@ -81,6 +81,7 @@ func (x *Txn) forget(key string, rev uint64) {
 		x.head.generationFloor = max(x.head.generationFloor, l.Generation)
 		x.head.liveBytes -= leaseOverhead + x.pastBytes(key)
 		x.forgetAttempts(l, nil)
+		x.endLeaseScopes(l, nil)
 		leaseTable.put(x, key, nil, true)
 	}
 	if x.Conflicts(key) != nil {

@@ -146,6 +146,7 @@ func (b *board) bookkeepingMemory() int {
 	memory += b.firingBytes + int(b.day.memory) + triggerinfo.MaxStallTextBytes*len(b.triggers.stalls) + scheduleMemory*b.triggers.schedules
 	memory += 2*loopMemory*b.budgets + b.logs.unlisted.memory + b.logs.lost.memory
 	memory += b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory()
+	memory += leaseScopeMemory * leaseScopeTable.on(b).len()
 	memory += (recordMemory + askedBlockBytes) * askedTable.on(b).len()
 	return memory + b.lineage.runs.memory + b.lineage.ancestry.memory
 }

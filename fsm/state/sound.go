@@ -54,6 +54,7 @@ func (b *board) sound() error {
 	s.ancestry()
 	s.logs()
 	s.counts()
+	s.leaseScopes()
 	s.reviews()
 	s.jobSteps()
 	s.pieces()

@@ -12,10 +12,16 @@ import (
 // who may read the item but not the cause gets the input without that copy, and without its files.
 
 // KeyScope is the keys that a credential reaches. Nil is the whole board, with its messages and files.
-type KeyScope struct{ patterns []Pattern }
+type KeyScope struct {
+	patterns []Pattern
+	isJob    bool // it is that of a job's credential
+}
 
 // ScopeOf returns the scope of an actor's credential. A credential that the cluster has no record of reaches nothing.
 func ScopeOf(cluster *boardpb.ClusterRecord, a *boardpb.Actor) *KeyScope {
+	if job := a.GetJob(); job != nil { // its keys are within those of the worker's credential
+		return &KeyScope{patterns: parsedKeys(job.Keys), isJob: true}
+	}
 	if a.GetCredential() == "" {
 		return nil
 	}
@@ -27,13 +33,19 @@ func ScopeOf(cluster *boardpb.ClusterRecord, a *boardpb.Actor) *KeyScope {
 	if len(keys) == 0 {
 		return nil
 	}
-	scope := &KeyScope{}
+	return &KeyScope{patterns: parsedKeys(keys)}
+}
+
+func parsedKeys(keys []string) (patterns []Pattern) {
 	for _, text := range keys {
 		p, _ := ParsePattern(text) // checked when the credential was made
-		scope.patterns = append(scope.patterns, p)
+		patterns = append(patterns, p)
 	}
-	return scope
+	return patterns
 }
+
+// Patterns returns those of a limited scope. Callers must not change the list.
+func (s *KeyScope) Patterns() []Pattern { return s.patterns }
 
 // Reaches tells whether a key is within the scope.
 func (s *KeyScope) Reaches(key string) bool {

@@ -236,6 +236,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	}
 	x.notePosting(old, l)
 	x.endSpending(old, l)
+	x.endLeaseScopes(old, l)
 	x.forgetAttempts(old, l)
 	x.followOwnWait(old, l)
 	x.noteFirstAssignee(old, l)

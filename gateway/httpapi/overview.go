@@ -101,5 +101,5 @@ func getPrompt(q *request, in *getPromptInput) (jsonform.Object, error) {
 	if err = cmp.Or(faceErr, err); err != nil {
 		return nil, err
 	}
-	return jsonform.Prompt(q.board.Name(), modeltext.Prompt(face, q.board.Name(), settings)), nil
+	return jsonform.Prompt(q.board.Name(), modeltext.PromptFor(q.caller.Actor.Job, face, q.board.Name(), settings)), nil
 }

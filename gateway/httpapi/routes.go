@@ -16,7 +16,7 @@ func (a *api) groups() []group {
 		lockRoutes(), inboxRoutes(),
 		hookRoutes(),
 		keyRoutes(), attachmentRoutes(),
-		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(), stepRoutes(), waitRoutes(), followRoutes(),
+		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(), stepRoutes(), scopeRoutes(), waitRoutes(), followRoutes(),
 		eventRoutes(),
 		overviewRoutes(),
 		fileRoutes(),

@@ -33,6 +33,8 @@ func (t tools) list(q *request, in *listToolsInput) (jsonform.Object, error) {
 	if err = cmp.Or(setErr, err); err != nil {
 		return nil, err
 	}
+	const modelEndsItem = false
+	set = set.ForJob(q.caller.Actor.Job, modelEndsItem)
 	return jsonform.Obj("tools", jsonform.Each(set.OfferedBy(settings), func(tool toolset.Tool) jsonform.Object {
 		return jsonform.Obj("name", tool.Name, "description", tool.Description, "input_schema", jsonform.Raw(tool.InputSchema))
 	})), nil
@@ -64,6 +66,7 @@ func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
 	}
 	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, NewsRev: in.NewsRev, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
 	agent.Renew = true // a model cannot send heartbeats
+	agent.Confine(q.caller.Actor.Job)
 	seen, err := agent.WithNews(ctx, in.Name, in.Input, func(ctx context.Context) (*client.Observation, error) {
 		return t.catalog.Call(ctx, agent, in.Name, in.Input)
 	})

@@ -50,13 +50,18 @@ type Bridge struct {
 // mask hides the secrets that a worker would hide: those in the environment, and the token. If the
 // token cannot be read, it still hides the others.
 func (b Bridge) mask(text string) string {
+	return joblog.FindSecrets(os.Environ(), b.token()).Mask(text)
+}
+
+// token is "" if there is none, or if it cannot be read now.
+func (b Bridge) token() string {
 	token := b.Client.Token
 	if b.Client.TokenFile != "" {
 		token, _ = profile.ReadTokenFile(b.Client.TokenFile)
 	} else if token == "" && b.Client.TokenFunc != nil {
 		token, _ = b.Client.TokenFunc()
 	}
-	return joblog.FindSecrets(os.Environ(), token).Mask(text)
+	return token
 }
 
 // Serve answers requests until in or ctx ends, and then gives the agent's leases back. It outlives
@@ -106,8 +111,15 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		s.agent.Outputs = b.Outputs
 	}
 
+	// The token of a job reaches only the worker's lease, which the worker renews and gives back.
+	s.hasJobToken = boardpb.IsJobToken(b.token())
+	if s.hasJobToken {
+		s.keeper = nil
+	}
 	var renewing sync.WaitGroup
-	renewing.Go(func() { s.keeper.run(endCalls) })
+	if s.keeper != nil {
+		renewing.Go(func() { s.keeper.run(endCalls) })
+	}
 	onEOF := func() { time.AfterFunc(waitAfterEOF, stopWaits) }
 	err = newServer(b.Version, set).Run(s.in(ctx), newStdio(in, out, onEOF))
 	if ctx.Err() != nil {
@@ -115,6 +127,9 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	stopCalls()
 	renewing.Wait()
+	if s.keeper == nil {
+		return err
+	}
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveBackWithin)
 	defer cancel()

@@ -26,7 +26,8 @@ type openWaits struct {
 // A callID includes the caller, so that nobody can cancel the call of another.
 type callID struct {
 	principal, credential, agent, board, session string
-	request                                      any // a string or a number
+	job                                          uint64 // tells the credentials of jobs apart
+	request                                      any    // a string or a number
 }
 
 type clientMessage struct {
@@ -44,7 +45,7 @@ type clientMessage struct {
 func (o *openWaits) register(w http.ResponseWriter, r *http.Request, s *session, body []byte) (finish func()) {
 	m := peekMessage(body)
 	who := caller.From(r.Context())
-	id := callID{s.agent.Principal, who.Actor.GetCredential(), who.Agent, s.agent.Board, r.Header.Get(headerSessionID), m.ID}
+	id := callID{s.agent.Principal, who.Actor.GetCredential(), who.Agent, s.agent.Board, r.Header.Get(headerSessionID), who.Actor.GetJob().GetId(), m.ID}
 	isToolCall := m.Method == "tools/call" && isRequestID(m.ID)
 	switch {
 	case m.Method == "initialize":

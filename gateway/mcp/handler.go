@@ -121,10 +121,12 @@ func (h *handler) parse(r *http.Request) (*session, toolset.Set, error) {
 		return refuse("header", "Idempotency-Key or Raftboard-Agent is not UTF-8", "use letters, digits and dashes")
 	}
 	set, err := h.catalog().Select(toolsets)
-	return &session{endCalls: r.Context(), agent: toolset.Agent{
-		Caller: lease.Caller{Client: who.Client, Board: cmp.Or(board, "default"), Agent: who.Agent, Key: caller.IdempotencyKey(key), Renew: true},
+	s := &session{endCalls: r.Context(), agent: toolset.Agent{
+		Caller: lease.Caller{Client: who.Client, Board: cmp.Or(board, who.Actor.GetJob().GetBoard(), "default"), Agent: who.Agent, Key: caller.IdempotencyKey(key), Renew: true},
 		Loops:  &h.loops, Principal: cmp.Or(who.Actor.GetActingFor(), who.Actor.GetPrincipal()),
-	}}, set, err
+	}}
+	s.agent.Confine(who.Actor.GetJob())
+	return s, set, err
 }
 
 // server builds the server of each choice of toolsets once.

@@ -30,6 +30,9 @@ type session struct {
 
 	credentialNote string      // see Bridge
 	reached        atomic.Bool // the bridge has had a connection to a node
+
+	hasJobToken bool                              // of a bridge; see caller
+	job         atomic.Pointer[boardpb.JobRights] // nil until the board has told it
 }
 
 type sessionKey struct{}
@@ -45,7 +48,7 @@ func (s *session) answer(ctx context.Context, tool toolset.Tool, input []byte) *
 	ctx, cancel := s.during(ctx, tool.Name, input)
 	defer cancel()
 	// WithNews returns an error only if the function below does, and that one never does.
-	seen, _ := s.agent.WithNews(ctx, tool.Name, input, func(ctx context.Context) (*client.Observation, error) {
+	seen, _ := s.caller(ctx).WithNews(ctx, tool.Name, input, func(ctx context.Context) (*client.Observation, error) {
 		seen := s.call(ctx, tool, input)
 		if s.keeper != nil && tool.Name == "bb_claim" && seen.Outcome == "timeout" {
 			seen.Text += s.keeper.stillHeld(ctx)
@@ -70,7 +73,7 @@ func (s *session) during(ctx context.Context, name string, input []byte) (contex
 func (s *session) call(ctx context.Context, tool toolset.Tool, input []byte) *client.Observation {
 	ctx, cancel := s.during(ctx, tool.Name, input)
 	defer cancel()
-	seen, err := tool.Call(ctx, &s.agent, input)
+	seen, err := tool.Call(ctx, s.caller(ctx), input)
 	if err != nil {
 		seen = toolset.Explain(tool.Name, err)
 	}
@@ -95,8 +98,8 @@ func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
 }
 
 func (s *session) instructions(ctx context.Context, set toolset.Set) string {
-	if s.agent.Item != nil {
-		return set.Guide(&s.agent, nil) // bb_guide adds the board's keys
+	if a := s.caller(ctx); a.Item != nil {
+		return set.Guide(a, nil) // bb_guide adds the board's keys
 	}
 	return modeltext.Instructions(s.agent.Board, s.agent.Principal, s.settings(ctx))
 }
@@ -125,7 +128,7 @@ func newServer(version string, set toolset.Set) *sdk.Server {
 	server.AddPrompt(&sdk.Prompt{Name: "instructions", Description: "How to work on this board"},
 		func(ctx context.Context, _ *sdk.GetPromptRequest) (*sdk.GetPromptResult, error) {
 			s := sessionOf(ctx)
-			guide := set.Guide(&s.agent, s.settings(ctx))
+			guide := set.Guide(s.caller(ctx), s.settings(ctx))
 			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: guide}}}}, nil
 		})
 	server.AddReceivingMiddleware(fitToBoard(set), serveHook(answerHook))
@@ -158,7 +161,8 @@ func fitToBoard(set toolset.Set) sdk.Middleware {
 				result.Instructions = s.instructions(ctx, set)
 			case *sdk.ListToolsResult:
 				result.Tools = []*sdk.Tool{}
-				for _, t := range set.WithGuide(s.settings(ctx)) {
+				const modelEndsItem = true
+				for _, t := range set.ForJob(s.caller(ctx).Job, modelEndsItem).WithGuide(s.settings(ctx)) {
 					result.Tools = append(result.Tools, describeTool(t))
 				}
 				slices.SortFunc(result.Tools, func(a, b *sdk.Tool) int { return strings.Compare(a.Name, b.Name) })

@@ -27,6 +27,8 @@ type Agent struct {
 	Dir      string        // the agent's working directory, if it is on this machine; "": paths are locked as they are
 	Item     *lease.Handle // the only item of an agent that a worker started; Loop is then the worker's
 
+	Job *boardpb.JobRights // set by Confine
+
 	// Outputs, if set, uploads the files for the result of Item.
 	Outputs func(context.Context, *client.Board, *boardpb.Complete) ([]*boardpb.Attachment, error)
 

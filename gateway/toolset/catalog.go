@@ -78,6 +78,8 @@ func on(surface boardpb.Surface, tools ...Tool) []Tool {
 type Set struct {
 	catalog *Catalog
 	chosen  toolsets
+
+	inJob, endsItem bool // see ForJob
 }
 
 // Select adds the toolsets in a comma-separated list to the default tools.
@@ -106,6 +108,9 @@ func (s Set) OfferedBy(settings *boardpb.BoardSettings) []Tool {
 		if t.withoutItems != nil && slices.Contains(settings.GetWithout(), boardpb.Surface_SURFACE_LEASE) {
 			tools[i] = *t.withoutItems
 		}
+	}
+	if s.inJob {
+		tools = s.toolsOfJob(tools)
 	}
 	return slices.DeleteFunc(tools, func(t Tool) bool {
 		// A board without keys does not offer the default tools for messages either. There, messages need the toolset "transcript".

@@ -21,9 +21,11 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+const aboutWaiting = "With wait, it waits until the items have ended, and shows their results; with status held, until one is claimed."
+
 func claimsTool() Tool {
 	return define("bb_claims", Reads, "Count the work items, and list those of one status (default: held and ready). It shows your own leases again, "+
-		"who else is here, and locked paths. With wait, it waits until the items have ended, and shows their results; with status held, until one is claimed.",
+		"who else is here, and locked paths. "+aboutWaiting,
 		0, []param{
 			{"pattern", aString, ""},
 			{"status", oneOf("held", "ready", "blocked", "delayed", "parked", "done", "cancelled", "outdated"), ""},
@@ -47,6 +49,9 @@ type claimsInput struct {
 }
 
 func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
+	if a.Job != nil && in.Pattern == "" && len(in.Keys) == 0 && in.Log == "" {
+		in.Pattern = a.Job.Keys[0] // its own group
+	}
 	switch {
 	case in.Log != "":
 		return showLog(ctx, a, in)
@@ -80,7 +85,7 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 			return err
 		})
 	}
-	if in.Status == "" && in.After == "" {
+	if in.Status == "" && in.After == "" && a.Job == nil {
 		reads = append(reads, func() (err error) { team, err = a.describeTeam(ctx, me); return err })
 	}
 	if err := a.all(reads...); err != nil {
@@ -241,7 +246,7 @@ func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, 
 		})
 	}
 	for _, row := range rows {
-		if l := row.Lease; loop == "" || l.Loop == loop {
+		if l := row.Lease; (loop == "" || l.Loop == loop) && (a.Job == nil || l.Key == a.Job.Key) {
 			out.add("you hold %s (generation %d), lease: %s", l.Key, l.Generation, lease.HandleOf(b, l))
 			if a.Item == nil {
 				continue // no worker has started this agent for an item, so the notice below is not meant for it

@@ -216,7 +216,9 @@ func (a *Agent) partialKey(ctx context.Context, item string) (string, error) {
 	for _, ns := range settings.GetNamespaces() {
 		if prefix, fits := strings.CutSuffix(ns.Pattern, "*/**"); fits && ns.Mode == boardpb.Mode_MODE_OWNED && !strings.Contains(prefix, "*") {
 			me, err := principal()
-			return prefix + me + "/" + item, err
+			if key := prefix + me + "/" + item; err != nil || a.reaches(key) {
+				return key, err
+			}
 		}
 	}
 	return item, err

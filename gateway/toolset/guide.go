@@ -27,6 +27,9 @@ func (s Set) WithGuide(settings *boardpb.BoardSettings) []Tool {
 
 // Guide tells an agent how to work on its board with the tools of the set. With nil settings it describes no keys.
 func (s Set) Guide(a *Agent, settings *boardpb.BoardSettings) string {
+	if a.Job != nil {
+		return modeltext.JobInstructions(a.Job, a.Item.String(), settings)
+	}
 	if a.Item != nil {
 		return modeltext.ItemInstructions(a.Board, a.Principal, a.Item.Key, a.Item.String(), settings)
 	}

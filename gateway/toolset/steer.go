@@ -13,11 +13,13 @@ import (
 	"raftboard/transport/inprocess"
 )
 
+const aboutQueues = "For a pattern, open keeps workers waiting for more items until finish, and pause stops new claims until resume. "
+
 func steerTool() Tool {
 	tool := define("bb_steer", Replaces, "Change posted items, or invalidate findings. cancel withdraws items, even from a holder. retry sends done, parked or cancelled ones "+
 		"back to be redone, with your note. edit replaces the given fields, as in bb_post, of items that nobody holds. "+
 		"accept keeps outdated results as they are. "+
-		"For a pattern, open keeps workers waiting for more items until finish, and pause stops new claims until resume. "+aboutInvalidate,
+		aboutQueues+aboutInvalidate,
 		2, []param{
 			{"action", oneOf("cancel", "retry", "edit", "accept", "open", "finish", "pause", "resume", "invalidate"), ""},
 			{"keys", aList, "or one pattern, such as claims/*"},

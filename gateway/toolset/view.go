@@ -46,7 +46,7 @@ func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, err
 	if q.About != "" {
 		advice = "call bb_search"
 	}
-	if len(in.Patterns) == 0 {
+	if len(in.Patterns) == 0 && a.Job == nil { // the board gives a job all its keys
 		settings, err := a.settings(ctx)
 		if err != nil {
 			return nil, err

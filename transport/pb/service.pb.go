@@ -7811,6 +7811,7 @@ type DescribeAnswer struct {
 	Digest        []byte                 `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"`     // of all the board holds; unset before its first write
 	Backlogs      []*pb.Backlog          `protobuf:"bytes,4,rep,name=backlogs,proto3" json:"backlogs,omitempty"` // the lists of the caller that the board remembers
 	Room          *Room                  `protobuf:"bytes,5,opt,name=room,proto3" json:"room,omitempty"`         // unset by a node that does not know feature level 3
+	Job           *pb.JobRights          `protobuf:"bytes,6,opt,name=job,proto3" json:"job,omitempty"`           // if the caller has the credential of a job; the settings are then only those that it can use
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7876,6 +7877,13 @@ func (x *DescribeAnswer) GetBacklogs() []*pb.Backlog {
 func (x *DescribeAnswer) GetRoom() *Room {
 	if x != nil {
 		return x.Room
+	}
+	return nil
+}
+
+func (x *DescribeAnswer) GetJob() *pb.JobRights {
+	if x != nil {
+		return x.Job
 	}
 	return nil
 }
@@ -14185,7 +14193,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x19transport/pb/advice.proto\x1a\x18transport/pb/erase.proto\x1a\x19transport/pb/follow.proto\x1a\x17transport/pb/tree.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x12fsm/pb/scope.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x19transport/pb/advice.proto\x1a\x18transport/pb/erase.proto\x1a\x19transport/pb/follow.proto\x1a\x17transport/pb/tree.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -14813,13 +14821,14 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
 	"\n" +
 	"oldest_rev\x18\x03 \x01(\x04R\toldestRev\x12\x19\n" +
-	"\bhas_more\x18\x04 \x01(\bR\ahasMore\"\xf9\x01\n" +
+	"\bhas_more\x18\x04 \x01(\bR\ahasMore\"\xaa\x02\n" +
 	"\x0eDescribeAnswer\x121\n" +
 	"\x04head\x18\x01 \x01(\v2\x1d.raftboard.board.v1.BoardHeadR\x04head\x12;\n" +
 	"\x06counts\x18\x02 \x03(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x16\n" +
 	"\x06digest\x18\x03 \x01(\fR\x06digest\x127\n" +
 	"\bbacklogs\x18\x04 \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\x12&\n" +
-	"\x04room\x18\x05 \x01(\v2\x12.raftboard.v1.RoomR\x04room\"\x9e\x05\n" +
+	"\x04room\x18\x05 \x01(\v2\x12.raftboard.v1.RoomR\x04room\x12/\n" +
+	"\x03job\x18\x06 \x01(\v2\x1d.raftboard.board.v1.JobRightsR\x03job\"\x9e\x05\n" +
 	"\vStatsAnswer\x128\n" +
 	"\bcounters\x18\x01 \x01(\v2\x1c.raftboard.board.v1.CountersR\bcounters\x12C\n" +
 	"\n" +
@@ -15676,22 +15685,23 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*pb.Event)(nil),             // 243: raftboard.board.v1.Event
 	(*pb.BoardHead)(nil),         // 244: raftboard.board.v1.BoardHead
 	(*pb.Backlog)(nil),           // 245: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 246: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 247: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),             // 248: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 249: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 250: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 251: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 252: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 253: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 254: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 255: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 256: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 257: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 258: raftboard.v1.AttachmentStoreState
-	(*ScrubState)(nil),           // 259: raftboard.v1.ScrubState
-	(*pb.Node)(nil),              // 260: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 261: raftboard.board.v1.Actor
+	(*pb.JobRights)(nil),         // 246: raftboard.board.v1.JobRights
+	(*pb.Counters)(nil),          // 247: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 248: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),             // 249: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 250: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 251: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 252: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 253: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 254: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 255: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 256: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 257: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 258: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 259: raftboard.v1.AttachmentStoreState
+	(*ScrubState)(nil),           // 260: raftboard.v1.ScrubState
+	(*pb.Node)(nil),              // 261: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 262: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	161, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -15897,161 +15907,162 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	194, // 200: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
 	245, // 201: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
 	80,  // 202: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	246, // 203: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	194, // 204: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	243, // 205: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	247, // 206: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	82,  // 207: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	81,  // 208: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	240, // 209: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	231, // 210: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	248, // 211: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 212: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	229, // 213: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	229, // 214: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	197, // 215: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	197, // 216: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	83,  // 217: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	86,  // 218: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	249, // 219: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	197, // 220: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	229, // 221: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	197, // 222: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	90,  // 223: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	99,  // 224: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	229, // 225: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	250, // 226: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	251, // 227: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	252, // 228: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	253, // 229: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	91,  // 230: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	254, // 231: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	99,  // 232: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	98,  // 233: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	233, // 234: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	235, // 235: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	234, // 236: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	240, // 237: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	255, // 238: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	256, // 239: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	230, // 240: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 241: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 242: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	102, // 243: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	101, // 244: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 245: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	61,  // 246: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	104, // 247: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	103, // 248: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	143, // 249: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 250: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	192, // 251: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	109, // 252: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	229, // 253: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	110, // 254: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	111, // 255: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	113, // 256: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	163, // 257: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	197, // 258: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	143, // 259: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	105, // 260: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	106, // 261: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	112, // 262: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	243, // 263: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	229, // 264: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	197, // 265: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	116, // 266: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	117, // 267: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	118, // 268: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	257, // 269: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	249, // 270: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	123, // 271: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 272: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	86,  // 273: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	121, // 274: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 275: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 276: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	125, // 277: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	124, // 278: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	258, // 279: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	259, // 280: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
-	123, // 281: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 282: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	121, // 283: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 284: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 285: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	260, // 286: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	261, // 287: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	260, // 288: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 289: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	260, // 290: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 291: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	260, // 292: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	144, // 293: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	260, // 294: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	260, // 295: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 296: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	260, // 297: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	161, // 298: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	151, // 299: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	163, // 300: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 301: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	152, // 302: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	163, // 303: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	123, // 304: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	101, // 305: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 306: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 307: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	105, // 308: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	107, // 309: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	114, // 310: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	119, // 311: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	126, // 312: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	128, // 313: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	130, // 314: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	132, // 315: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	134, // 316: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	136, // 317: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	138, // 318: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	140, // 319: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	142, // 320: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	145, // 321: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	147, // 322: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	149, // 323: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	151, // 324: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	153, // 325: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	155, // 326: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	159, // 327: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	157, // 328: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	103, // 329: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 330: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	61,  // 331: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	106, // 332: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	108, // 333: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	115, // 334: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	120, // 335: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	127, // 336: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	129, // 337: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	131, // 338: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	133, // 339: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	135, // 340: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	137, // 341: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	139, // 342: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	141, // 343: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	143, // 344: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	146, // 345: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	148, // 346: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	150, // 347: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	152, // 348: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	154, // 349: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	156, // 350: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	160, // 351: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	158, // 352: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	329, // [329:353] is the sub-list for method output_type
-	305, // [305:329] is the sub-list for method input_type
-	305, // [305:305] is the sub-list for extension type_name
-	305, // [305:305] is the sub-list for extension extendee
-	0,   // [0:305] is the sub-list for field type_name
+	246, // 203: raftboard.v1.DescribeAnswer.job:type_name -> raftboard.board.v1.JobRights
+	247, // 204: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	194, // 205: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	243, // 206: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	248, // 207: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	82,  // 208: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	81,  // 209: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	240, // 210: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	231, // 211: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	249, // 212: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 213: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	229, // 214: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	229, // 215: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	197, // 216: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	197, // 217: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	83,  // 218: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	86,  // 219: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	250, // 220: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	197, // 221: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	229, // 222: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	197, // 223: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	90,  // 224: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	99,  // 225: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	229, // 226: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	251, // 227: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	252, // 228: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	253, // 229: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	254, // 230: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	91,  // 231: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	255, // 232: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	99,  // 233: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	98,  // 234: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	233, // 235: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	235, // 236: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	234, // 237: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	240, // 238: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	256, // 239: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	257, // 240: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	230, // 241: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 242: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 243: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	102, // 244: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	101, // 245: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 246: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	61,  // 247: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	104, // 248: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	103, // 249: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	143, // 250: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 251: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	192, // 252: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	109, // 253: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	229, // 254: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	110, // 255: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	111, // 256: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	113, // 257: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	163, // 258: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	197, // 259: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	143, // 260: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	105, // 261: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	106, // 262: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	112, // 263: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	243, // 264: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	229, // 265: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	197, // 266: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	116, // 267: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	117, // 268: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	118, // 269: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	258, // 270: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	250, // 271: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	123, // 272: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 273: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	86,  // 274: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	121, // 275: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 276: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 277: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	125, // 278: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	124, // 279: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	259, // 280: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	260, // 281: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
+	123, // 282: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 283: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	121, // 284: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	122, // 285: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 286: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	261, // 287: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	262, // 288: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	261, // 289: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 290: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	261, // 291: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 292: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	261, // 293: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	144, // 294: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	261, // 295: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	261, // 296: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	144, // 297: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	261, // 298: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	161, // 299: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	151, // 300: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	163, // 301: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 302: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	152, // 303: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	163, // 304: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	123, // 305: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	101, // 306: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 307: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 308: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	105, // 309: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	107, // 310: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	114, // 311: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	119, // 312: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	126, // 313: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	128, // 314: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	130, // 315: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	132, // 316: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	134, // 317: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	136, // 318: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	138, // 319: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	140, // 320: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	142, // 321: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	145, // 322: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	147, // 323: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	149, // 324: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	151, // 325: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	153, // 326: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	155, // 327: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	159, // 328: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	157, // 329: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	103, // 330: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 331: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	61,  // 332: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	106, // 333: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	108, // 334: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	115, // 335: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	120, // 336: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	127, // 337: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	129, // 338: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	131, // 339: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	133, // 340: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	135, // 341: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	137, // 342: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	139, // 343: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	141, // 344: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	143, // 345: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	146, // 346: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	148, // 347: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	150, // 348: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	152, // 349: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	154, // 350: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	156, // 351: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	160, // 352: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	158, // 353: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	330, // [330:354] is the sub-list for method output_type
+	306, // [306:330] is the sub-list for method input_type
+	306, // [306:306] is the sub-list for extension type_name
+	306, // [306:306] is the sub-list for extension extendee
+	0,   // [0:306] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }

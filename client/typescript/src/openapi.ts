@@ -2221,6 +2221,11 @@ export interface Answers {
     claim?: NextClaim;
     renew?: Renew;
   };
+  /** POST /v1/boards/{board}/claims/{lease}/credential */
+  createJobCredential: {
+    token: string;
+    keys: string[];
+  };
   /** POST /v1/boards/{board}/claims/{lease}/emit */
   emit: Result;
   /** POST /v1/boards/{board}/claims/{lease}/fail */
@@ -2880,6 +2885,10 @@ export interface Answers {
   };
   /** GET /v1/boards/{board}/schema */
   getSchema: Settings;
+  /** POST /v1/boards/{board}/scope/check */
+  checkScope: {
+    outcome: string;
+  };
   /** GET /v1/boards/{board}/search */
   search: {
     rev: number;

@@ -1,6 +1,7 @@
 package attachments
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,7 +153,8 @@ func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send fu
 			case <-s.Member.Draining:
 				cancel(refuse(s.Member.NotDraining()))
 			case <-time.After(heartbeatEvery):
-				credentialErr := refuse(board.Holds(s.node().View().Cluster(), actor))
+				view := s.node().View()
+				credentialErr := refuse(cmp.Or(board.Holds(view.Cluster(), actor), board.JobEnded(view, actor)))
 				if err := errors.Join(credentialErr, sendInTurn(heartbeat)); err != nil {
 					cancel(err)
 				}

@@ -58,7 +58,7 @@ func (s *Authenticator) ResolveActor(ctx context.Context) (*boardpb.Actor, *boar
 	md, _ := metadata.FromIncomingContext(ctx)
 	roles := cutRoles(md) // the roles to which the call limits itself, or nil
 	actor, refused := s.identify(ctx, md)
-	if refused != nil || roles == nil {
+	if refused != nil || roles == nil || actor.Job != nil { // a job may inherit its worker's roles in the name, and has none to give up
 		return actor, refused
 	}
 	return withRoles(actor, roles)
@@ -66,6 +66,9 @@ func (s *Authenticator) ResolveActor(ctx context.Context) (*boardpb.Actor, *boar
 
 // identify finds the caller with all the roles that it has.
 func (s *Authenticator) identify(ctx context.Context, md metadata.MD) (*boardpb.Actor, *boardpb.Result) {
+	if token := jobToken(md); token != "" {
+		return s.authenticateJob(ctx, md, token)
+	}
 	stated, refused := nameIn(md, AsHeader)
 	if s.Off && stated == "" && refused == nil {
 		stated, refused = nameIn(md, UserHeader)
@@ -135,23 +138,9 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 		return nil, refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "the call brings no credential",
 			"give a token (RAFTBOARD_TOKEN, or --token-file), or a client certificate (--cert and --key)")
 	}
-	n := s.Member.Node.Load()
-	if n == nil {
-		return nil, s.Member.NoMember()
-	}
-	c := findCaller(n.View(), token, cert)
-	if c == nil { // the credential may be newer than this node's state
-		view, err := n.Read(ctx, node.Consistency{Kind: node.Linearizable, Within: timeForNews(ctx, n)})
-		if err != nil {
-			if outage := n.Outage(); outage != nil {
-				return nil, refusal.ResultOf(outage)
-			}
-			if why := s.Member.Ready(); why != nil { // add why the node is not ready, such as how far it has caught up
-				err = fmt.Errorf("%w (%w)", err, why)
-			}
-			return nil, refusal.NotDone("whether the credential holds is not known: "+err.Error(), "repeat it, also at another node")
-		}
-		c = findCaller(view, token, cert)
+	c, refused := lookUp(ctx, s, func(view *state.View) *boardpb.Credential { return findCaller(view, token, cert) })
+	if refused != nil {
+		return nil, refused
 	}
 	if c == nil {
 		return nil, hint.Set(refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "the credential is not known, was revoked, or has expired", ""),
@@ -164,6 +153,29 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 	// The call no longer counts against the limit on calls with unknown credentials.
 	Known(ctx)
 	return actingAs(&boardpb.Actor{Principal: c.Principal, Roles: c.Roles, Credential: c.Id}, stated)
+}
+
+// lookUp finds a credential in this node's state. If it is not there, it may be newer, so a current state decides. Both results
+// are nil if the credential is not known.
+func lookUp[C any](ctx context.Context, s *Authenticator, find func(*state.View) *C) (*C, *boardpb.Result) {
+	n := s.Member.Node.Load()
+	if n == nil {
+		return nil, s.Member.NoMember()
+	}
+	if c := find(n.View()); c != nil {
+		return c, nil
+	}
+	view, err := n.Read(ctx, node.Consistency{Kind: node.Linearizable, Within: timeForNews(ctx, n)})
+	if err == nil {
+		return find(view), nil
+	}
+	if outage := n.Outage(); outage != nil {
+		return nil, refusal.ResultOf(outage)
+	}
+	if why := s.Member.Ready(); why != nil { // add why the node is not ready, such as how far it has caught up
+		err = fmt.Errorf("%w (%w)", err, why)
+	}
+	return nil, refusal.NotDone("whether the credential holds is not known: "+err.Error(), "repeat it, also at another node")
 }
 
 // timeForNews is how long to wait for a current state in which to look for an unknown credential. It leaves time for a refusal to

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/tap"
 
+	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/refusal"
 )
@@ -45,6 +46,9 @@ func (s *Authenticator) knows(ctx context.Context) bool {
 	md, _ := metadata.FromIncomingContext(ctx)
 	token, refused := bearer(md)
 	cert, n := certs.Certificate(ctx), s.Member.Node.Load()
+	if boardpb.IsJobToken(token) {
+		return n != nil && findJob(n.View(), token) != nil
+	}
 	hasCredential := refused == nil && (token != "" || cert != nil)
 	return hasCredential && n != nil && findCaller(n.View(), token, cert) != nil
 }

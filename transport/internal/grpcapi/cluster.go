@@ -61,6 +61,15 @@ func (f *ClusterFace) operator(ctx context.Context) (*boardpb.Actor, error) {
 	return f.privileged(ctx, onlyReads)
 }
 
+// anybodyButJob authenticates a call whose answer tells of the whole cluster.
+func (f *ClusterFace) anybodyButJob(ctx context.Context, call string) (*boardpb.Actor, *boardpb.Result) {
+	actor, refused := f.Auth.ResolveActor(ctx)
+	if job := actor.GetJob(); job != nil {
+		return nil, board.NotForJob(job, call)
+	}
+	return actor, refused
+}
+
 // privileged admits an operator, and also the backup role if the call only reads.
 func (f *ClusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.Actor, error) {
 	actor, refused := f.Auth.ResolveActor(ctx)
@@ -336,7 +345,7 @@ func (send chunkSender) Write(data []byte) (int, error) {
 // Status returns the cluster's record, and what each node says of itself. A node that does not answer in time is shown as
 // unreachable. Status never fails for lack of a leader.
 func (f *ClusterFace) Status(ctx context.Context, request *wirepb.StatusRequest) (*wirepb.StatusResponse, error) {
-	actor, refused := f.Auth.ResolveActor(ctx)
+	actor, refused := f.anybodyButJob(ctx, "status")
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}
@@ -345,7 +354,7 @@ func (f *ClusterFace) Status(ctx context.Context, request *wirepb.StatusRequest)
 
 // Nodes is the list of members with their states.
 func (f *ClusterFace) Nodes(ctx context.Context, _ *wirepb.NodesRequest) (*wirepb.NodesResponse, error) {
-	actor, refused := f.Auth.ResolveActor(ctx)
+	actor, refused := f.anybodyButJob(ctx, "nodes")
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}

@@ -178,7 +178,7 @@ func (c *inProcessConn) sameCaller(tokens, names []string, defaultName string) b
 	if !sameTokens || !sameNames {
 		return false
 	}
-	return n != nil && board.Holds(n.View().Cluster(), c.actor) == nil
+	return n != nil && board.Holds(n.View().Cluster(), c.actor) == nil && board.JobEnded(n.View(), c.actor) == nil
 }
 
 // Drain refuses new requests, and waits until the running ones have answered or ctx ends, but at most twice httpDrainTime.

@@ -41,7 +41,7 @@ func readsAtMost(bytes int, b *state.Board, actor *boardpb.Actor, request *wirep
 	if text := cmp.Or(request.GetFind().GetPattern(), "**"); text != "**" {
 		patterns = []string{text}
 	} else if len(patterns) == 0 {
-		patterns = readablePatterns(reader, actor)
+		patterns = readablePatterns(reader)
 	}
 	// A search of all keys counts as small only on an implicit board, which is the default board before its first write.
 	if slices.Contains(patterns, "**") {

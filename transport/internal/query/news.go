@@ -30,6 +30,9 @@ type news struct {
 }
 
 func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
+	if job := actor.GetJob(); job != nil { // it hears only of its own work
+		q = &wirepb.NewsQuery{AfterRev: q.AfterRev, Loop: job.Loop, OfLoop: true, Job: attemptOfJob(job)}
+	}
 	n := news{b: b, name: state.Principal(actor), loop: q.Loop, wholeBoard: board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Whole: true}) == nil}
 	_, n.afterRev = b.ReadPositions(n.name)
 	if l := b.Loop(q.Loop); q.OfLoop && l.GetPrincipal() == n.name && !board.LoopsShareNews(b) {
@@ -37,6 +40,9 @@ func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
 	}
 	n.inbox = transcript.NewInboxReader(b, transcript.InboxQuery{Name: n.name, After: q.AfterMessage, ReadAhead: &q.ReadAhead, Loop: q.Loop, Job: q.Job, HeldBy: q.HeldBy})
 	n.caller = callerOf(b, n.name, n.inbox.Job)
+	if actor.GetJob() != nil { // the loop may have held the items of other jobs
+		n.loop = ""
+	}
 	if q.AfterRev != nil {
 		n.afterRev = *q.AfterRev
 	}
@@ -48,6 +54,9 @@ func (n news) answer() *wirepb.NewsAnswer {
 	if sources := n.invalidatedSources(n.afterRev); len(sources) > 0 {
 		named := min(len(sources), newsNamed)
 		out.Fresh, out.Invalidated, out.MoreInvalidated = true, sources[:named], uint32(len(sources)-named)
+	}
+	if n.b.Scope().IsJob() {
+		out.AfterMessage, out.ReadAhead = 0, nil
 	}
 	if !n.wholeBoard {
 		return out

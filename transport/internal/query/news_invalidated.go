@@ -31,7 +31,7 @@ func (n news) invalidatedSources(afterRev uint64) (sources []*wirepb.Invalidated
 	} else {
 		n.followInvalidations(afterRev, usedIn)
 	}
-	for _, ref := range slices.Sorted(maps.Keys(usedIn)) {
+	for _, ref := range slices.DeleteFunc(slices.Sorted(maps.Keys(usedIn)), n.b.Scope().HidesName) {
 		sources = append(sources, &wirepb.InvalidatedSource{Ref: strings.TrimPrefix(ref, "kv:"), By: n.b.Invalidation(ref).Author, UsedIn: usedIn[ref]})
 	}
 	return sources

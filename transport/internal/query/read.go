@@ -139,7 +139,7 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	case *wirepb.ReadRequest_WhoRead:
 		return whoRead(b, q.WhoRead, answer)
 	case *wirepb.ReadRequest_LoopStatus:
-		return loopStatus(b, q.LoopStatus, answer)
+		return loopStatus(b, actor, q.LoopStatus, answer)
 	case *wirepb.ReadRequest_View:
 		return viewFor(ctx, b, actor, request.Loop, q.View, answer)
 	case *wirepb.ReadRequest_Erasure:
@@ -218,7 +218,11 @@ func stats(b *state.Board, q *wirepb.StatsQuery) *wirepb.StatsAnswer {
 		ReadPairs: n.ReadPairs, RoomUses: roomUses(b, q), MemoryBytes: b.Memory(), AdviceWordings: n.AdviceWordings, AttachmentBytes: b.StoredBytes()}
 }
 
-func loopStatus(b *state.Board, q *wirepb.LoopQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+func loopStatus(b *state.Board, actor *boardpb.Actor, q *wirepb.LoopQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	if job := actor.GetJob(); job != nil {
+		answer.Answer = &wirepb.ReadResponse_LoopStatus{LoopStatus: loopOfJob(b, job)}
+		return nil
+	}
 	loop, leases, next, refused := board.LoopByID(b, q.Loop, q.Limit, q.After)
 	answer.Answer = &wirepb.ReadResponse_LoopStatus{LoopStatus: &wirepb.LoopAnswer{Loop: loop, Leases: leases, Next: next}}
 	return refused

@@ -67,7 +67,7 @@ func (s *records) walk(from string, each func(record) bool) {
 	prefix := s.pattern.Prefix()
 	e := new(boardpb.Entry) // reused for every entry
 	if s.has(boardpb.Surface_SURFACE_KV) {
-		s.b.Keys(max(prefix, from), func(key string, k *state.Key) bool {
+		s.b.ReachedKeys(max(prefix, from), func(key string, k *state.Key) bool {
 			isLeftOut := !s.hasKey(key) || !k.Live()
 			more = isLeftOut || s.walkKey(key, k, e, each)
 			return more && strings.HasPrefix(key, prefix)

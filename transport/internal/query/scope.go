@@ -15,10 +15,13 @@ import (
 
 // MayRead refuses a read whose credential has ended in this View, or does not reach what the query asks for.
 func MayRead(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest) *boardpb.Result {
-	if actor.GetCredential() == "" {
-		return nil
+	if refused := confineJob(view, actor, request); refused != nil || !board.IsChecked(actor) {
+		return refused
 	}
 	want := readReach(request)
+	if listsPartOfJob(view, actor, request.GetList()) {
+		want.Keys = nil
+	}
 	// The status of a loop (a client's session) shows the keys that it holds. So the loop of another caller needs the whole board.
 	if q := request.GetLoopStatus(); q != nil && view.Board(request.Board) != nil {
 		loop := view.Board(request.Board).Loop(q.Loop)
@@ -116,10 +119,10 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 
 // MayWatch is MayRead for a watch, which asks again with each View.
 func MayWatch(view *state.View, actor *boardpb.Actor, request *wirepb.WatchRequest) *boardpb.Result {
-	if actor.GetCredential() == "" {
+	if !board.IsChecked(actor) {
 		return nil
 	}
-	return board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Keys: request.Patterns})
+	return cmp.Or(board.JobEnded(view, actor), board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Keys: request.Patterns}))
 }
 
 // ShownCluster is the cluster's record as a caller may see it. A caller with the role operator or backup gets the credentials

@@ -19,7 +19,7 @@ import (
 // describe leaves out the counts of each namespace that the scope does not cover. It does not count a part of a namespace instead,
 // because that takes a walk over its keys, and clients ask for a description before many other calls.
 func describe(b *state.Board, actor *boardpb.Actor) *wirepb.DescribeAnswer {
-	out := &wirepb.DescribeAnswer{Head: b.Head(), Counts: b.Counts(), Room: room(b), Backlogs: board.BacklogsOf(b, state.Principal(actor))}
+	out := &wirepb.DescribeAnswer{Head: b.Head(), Counts: b.Counts(), Room: room(b), Backlogs: board.BacklogsOf(b, state.Requester(actor))}
 	if b.Scope() == nil {
 		out.Digest = digestOf(b)
 		return out
@@ -28,6 +28,9 @@ func describe(b *state.Board, actor *boardpb.Actor) *wirepb.DescribeAnswer {
 	out.Head = &boardpb.BoardHead{Name: h.Name, Incarnation: h.Incarnation, Rev: h.Rev, SettingsVersion: h.SettingsVersion, Settings: h.Settings,
 		LiveBytes: h.LiveBytes, CompactedRev: h.CompactedRev, CreatedWallMs: h.CreatedWallMs, ClosedRev: h.ClosedRev,
 		Execution: h.Execution, ExecutionRev: h.ExecutionRev}
+	if out.Job = actor.GetJob(); out.Job != nil { // sizes would tell how much others store
+		out.Head.LiveBytes, out.Room, out.Head.Settings = 0, nil, settingsOfJob(b)
+	}
 	out.Counts = slices.DeleteFunc(slices.Clone(out.Counts), func(c *boardpb.NamespaceCounts) bool { return !b.Scope().Covers(c.Pattern) })
 	return out
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -20,11 +22,18 @@ func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop str
 	request := view.Request{Viewer: state.Principal(actor),
 		Everything: state.ReadsEverything(actor),
 		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce, Mine: q.Mine, Headers: true}
+	if job := actor.GetJob(); job != nil { // its view needs no patterns, and hides only what the job itself wrote
+		if len(q.Subscribe) == 0 {
+			request.Subscribe, request.Everything = readablePatterns(b), true
+		}
+		q = proto.CloneOf(q)
+		q.Job = attemptOfJob(job)
+	}
 	var about *scan
 	if q.About != "" {
 		// Without subscriptions, a view about some words covers all keys that the caller may read, as a search would.
 		if len(q.Subscribe) == 0 {
-			request.Subscribe = readablePatterns(b, actor)
+			request.Subscribe = readablePatterns(b)
 			request.Everything = true
 		}
 		about = newScan(ctx, q.About)
@@ -63,14 +72,17 @@ func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop str
 }
 
 // readablePatterns covers all keys that an actor may read.
-func readablePatterns(b *state.Board, actor *boardpb.Actor) []string {
+func readablePatterns(b *state.Board) []string {
 	if b.Scope() == nil {
 		return []string{"**"}
 	}
-	return slices.DeleteFunc(slices.Clone(board.CredentialByID(b.Cluster(), actor.GetCredential()).GetKeys()), func(text string) bool {
-		_, refused := board.ReadPattern(b, text)
-		return refused != nil
-	})
+	var readable []string
+	for _, p := range b.Scope().Patterns() {
+		if _, refused := board.ReadPattern(b, p.String()); refused == nil {
+			readable = append(readable, p.String())
+		}
+	}
+	return readable
 }
 
 // hideOnlyJob makes a view hide only what this job wrote. A view normally hides all that was written under the caller's name, and

@@ -67,7 +67,7 @@ func (s *Service) proposeAnyKey(ctx context.Context, c *boardpb.Command) (*board
 	b := n.View().Board(c.Board)
 	s.declaring.Release(1)
 	missing := anykey.MissingFor(b, c)
-	if len(missing.All()) > 0 && fsm.Check(c) == nil && board.Permit(c) == nil {
+	if len(missing.All()) > 0 && fsm.Check(c) == nil && board.Permit(c) == nil && board.MayAct(n.View().Cluster(), c) == nil {
 		if r, leader := s.declareAndPropose(ctx, n, c); r != nil {
 			return r, leader
 		}

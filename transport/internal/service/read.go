@@ -66,7 +66,7 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb.Leader, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	defer inprocess.CountReadTime(ctx, time.Now())
 	answer := &wirepb.ReadResponse{NodeId: s.member.Self.Id, Leader: leader, TMs: view.T(), WallMs: view.Wall()}
-	if request.GetBoards() != nil {
+	if request.GetBoards() != nil && actor.GetJob() == nil { // MayRead refuses a job
 		answer.Failure = board.Holds(view.Cluster(), actor)
 		if answer.Failure == nil {
 			answer.Answer = &wirepb.ReadResponse_Boards{Boards: query.BoardsAnswer(view, actor)}
@@ -81,7 +81,9 @@ func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb
 	b, refused := query.BoardOf(view, request.Board, request.Incarnation)
 	if refused == nil {
 		answer.Rev, answer.Incarnation = b.Rev(), b.Incarnation()
-		answer.Ended = board.EndedFor(b, request.Loop, state.Principal(actor))
+		if actor.GetJob() == nil { // the loop is the worker's, and may have lost the leases of other jobs
+			answer.Ended = board.EndedFor(b, request.Loop, state.Principal(actor))
+		}
 		b, refused = board.AsOf(b.For(actor), request.AtRev)
 	}
 	if refused == nil && request.Execution != "" {

@@ -276,7 +276,7 @@ raftboard schema --tools > tools.json`,
 				return err
 			}
 			if tools {
-				return a.printTools(answer.GetHead().GetSettings())
+				return a.printTools(answer.GetHead().GetSettings(), answer.Job)
 			}
 			s := jsonform.EffectiveSettings(answer.GetHead().GetSettings())
 			var names []string
@@ -291,12 +291,13 @@ raftboard schema --tools > tools.json`,
 	return c
 }
 
-func (a *app) printTools(settings *boardpb.BoardSettings) error {
+func (a *app) printTools(settings *boardpb.BoardSettings, job *boardpb.JobRights) error {
 	tools, err := toolset.NewCatalog().Select("")
 	if err != nil {
 		return cli.Refused(err)
 	}
-	raw, err := json.MarshalIndent(tools.OfferedBy(settings), "", "  ")
+	const modelEndsItem = true // raftboard tool serves an agent that a worker started
+	raw, err := json.MarshalIndent(tools.ForJob(job, modelEndsItem).OfferedBy(settings), "", "  ")
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/view"
+	wirepb "raftboard/transport/pb"
 )
 
 func (a *app) agentPromptCommand() *cobra.Command {
@@ -26,14 +27,17 @@ func (a *app) agentPromptCommand() *cobra.Command {
 			if err != nil {
 				return exitcode.Usagef("--for tools", "%v", err)
 			}
-			return a.printPrompt(ctx, func(board string, s *boardpb.BoardSettings) string { return modeltext.Prompt(face, board, s) })
+			return a.printPrompt(ctx, func(board string, about *wirepb.DescribeAnswer) string {
+				return modeltext.PromptFor(about.Job, face, board, about.GetHead().GetSettings())
+			})
 		}})
 	c.Flags().StringVar(&name, "for", "cli", "describe the calls of this interface: cli, tools (from schema --tools) or mcp")
 	return c
 }
 
 // schemaPrompt is empty for a board whose setting "without" turns keys off.
-func schemaPrompt(board string, s *boardpb.BoardSettings) string {
+func schemaPrompt(board string, about *wirepb.DescribeAnswer) string {
+	s := about.GetHead().GetSettings()
 	if slices.Contains(s.GetWithout(), boardpb.Surface_SURFACE_KV) {
 		return ""
 	}
@@ -41,11 +45,11 @@ func schemaPrompt(board string, s *boardpb.BoardSettings) string {
 }
 
 // printPrompt prints a text made of the board's settings.
-func (a *app) printPrompt(ctx context.Context, text func(board string, s *boardpb.BoardSettings) string) error {
+func (a *app) printPrompt(ctx context.Context, text func(board string, about *wirepb.DescribeAnswer) string) error {
 	answer, err := a.remote.Describe(ctx)
 	if err != nil {
 		return err
 	}
-	out := text(a.g.Board, answer.GetHead().GetSettings())
+	out := text(a.g.Board, answer)
 	return a.console.Out.Print(render.View{Text: out, Object: render.From(jsonform.Prompt(a.g.Board, out))})
 }
