@@ -14,6 +14,8 @@ const sha256 = (data: Buffer) => createHash("sha256").update(data).digest();
 const pinsIn = (file: string) => certificates(read(file)).map(fingerprint);
 export const isLoopback = (url: URL) => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
 
+const JOB_TOKEN_PREFIX = "rbt_job00000_"; // As in boardpb.IsJobToken.
+
 interface Login {
   /** Names the login in messages, as in "the profile prod". */
   origin: string;
@@ -77,9 +79,14 @@ export class Access {
     this.#files = { token: credential?.tokenFile, ca: ca || login?.cacert, cert, key: options.keyFile ?? setting("KEY_FILE") ?? cert };
     this.#clusters = this.#clustersOfFiles();
     this.#load();
-    const mustUseTls = (one: URL) => needsTls || (this.token && !isLoopback(one));
+    const mustUseTls = (one: URL) => needsTls || (this.hasSecret && !isLoopback(one));
     const plain = this.urls.find((one) => one.protocol === "http:" && mustUseTls(one));
     if (plain) throw new Error(`${plain.origin} does not use TLS: write https, or leave out the login, token and certificates`);
+  }
+
+  /** Whether the token must travel with TLS. That of a scoped job also confines it on a cluster that has neither TLS nor other tokens. */
+  get hasSecret(): boolean {
+    return Boolean(this.token) && !this.token?.startsWith(JOB_TOKEN_PREFIX);
   }
 
   get tokenFile(): string | undefined {

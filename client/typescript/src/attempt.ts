@@ -34,7 +34,8 @@ import type { JobLease } from "./lease.js";
 import { withHidden } from "./listing.js";
 import { Pieces, type PieceTimer } from "./pieces.js";
 import { removeTree } from "./remove-tree.js";
-import type { Call } from "./session.js";
+import { JobSession, type Scope } from "./scope.js";
+import type { Call, Session } from "./session.js";
 import { Steps } from "./steps.js";
 import type { Sync } from "./sync.js";
 import { now, pause } from "./time.js";
@@ -92,6 +93,9 @@ export type Granted = { grants: Answer[]; askedAt: number };
 /** Makes the client that is bound to an attempt. */
 export type BoardOf = (attempt: Attempt) => Board;
 
+/** What an attempt needs of its worker. */
+export type AttemptHost = { options: WorkerOptions; scope: Scope | undefined; pieceTimer: PieceTimer; boardOf: BoardOf };
+
 const ATTEMPT = Symbol("attempt");
 
 /** The members of a job that are made on first use. All jobs share these getters, because V8 is slow to give each object its own. */
@@ -143,18 +147,17 @@ export class Attempt {
   #inputDir: string | undefined;
   #outputDir: string | undefined;
   #board: Board | undefined;
+  #jobSession: JobSession | undefined;
 
   constructor(
     readonly lease: JobLease,
     private readonly journal: Journal,
     readonly trace: RunTrace,
-    pieceTimer: PieceTimer,
     readonly slot: Slot,
-    private readonly options: WorkerOptions,
-    private readonly boardOf: BoardOf,
+    private readonly host: AttemptHost,
     readonly batch?: Batch,
   ) {
-    this.#pieces = new Pieces(lease, pieceTimer, (message) => this.#steps.warnOnce(message));
+    this.#pieces = new Pieces(lease, host.pieceTimer, (message) => this.#steps.warnOnce(message));
     this.#steps = new Steps(lease, journal, trace, this.#pieces, (reason) => this.#interrupt(reason));
     this.waits = new Waits({
       lease,
@@ -169,8 +172,20 @@ export class Attempt {
   }
 
   get board(): Board {
-    this.#board ??= this.boardOf(this);
+    this.#board ??= this.host.boardOf(this);
     return this.#board;
+  }
+
+  get isScoped(): boolean {
+    return this.host.scope !== undefined;
+  }
+
+  /** What job.board and its tools send with. The worker's own requests, which may outlast the lease, use the lease's session. */
+  get sessionOfJob(): Session {
+    const { scope } = this.host;
+    if (!scope) return this.lease.session;
+    this.#jobSession ??= new JobSession(this.lease, scope, (token) => (this.journal.mask.jobToken = token));
+    return this.#jobSession;
   }
 
   /** Parks the item for a mistake of its job, even if the job catches the error that this throws. */
@@ -210,7 +225,7 @@ export class Attempt {
    * so each attempt tracks its own, and sends it as news_rev.
    */
   async callTool(path: string, call: Call): Promise<Answer> {
-    const { session } = this.lease;
+    const session = this.sessionOfJob;
     await this.#pieces.flush(); // A tool can end the item.
     const query = path === "tools/bb_view" ? { loop: this.slot.loop } : {}; // A view tells jobs apart only by the id of their loop.
     // The first call starts at the board's read position, or at the start of this attempt if that is earlier.
@@ -363,7 +378,7 @@ export class Attempt {
     const { lease } = this;
     const send = (call: Call) => (this.#pastDeadline ? Promise.reject(this.#interruption) : lease.upload(call));
     try {
-      return await uploadOutputs(send, directory, this.options);
+      return await uploadOutputs(send, directory, this.host.options);
     } catch (error) {
       if (!hasCode(error, "bad_request") || error.details.field !== "hidden") throw lease.rejected(error);
       throw new HiddenOutput(`pass work the option hidden: "skip" or "include", and retry the item; ${error.details.message}`);
@@ -400,7 +415,7 @@ export class Attempt {
       session.warn(`${grant.key}: ${warning}`);
       this.journal.log(`warning: ${warning}`);
     }
-    const { input: schema } = this.options;
+    const { input: schema } = this.host.options;
     const input = schema ? await this.#unlessStopped(() => parseInput(schema, grant.input)) : { value: grant.input };
     try {
       if (grant.has_attachments) {
@@ -580,7 +595,7 @@ export class Attempt {
 
   /** Fails the attempt, and says what becomes of the item. */
   async #fail(error: unknown, reason: string): Promise<string> {
-    const parkOrPause = isPermanent(error) ? { park: true } : { retry_after_ms: this.options.retryAfterMs };
+    const parkOrPause = isPermanent(error) ? { park: true } : { retry_after_ms: this.host.options.retryAfterMs };
     const body = {
       ...parkOrPause,
       kind: this.#kindOf(error),
@@ -596,7 +611,7 @@ export class Attempt {
   /** A job can fail while some of its steps still run, as under Promise.all. They are paid for, and only this lease can store them. */
   async #awaitSteps(): Promise<void> {
     const { lease } = this;
-    const deadline = now() + (this.options.ttlMs ?? Math.max(lease.grant.ttl_ms, RUNNING_STEPS_MS));
+    const deadline = now() + (this.host.options.ttlMs ?? Math.max(lease.grant.ttl_ms, RUNNING_STEPS_MS));
     const hasTime = () => now() < deadline && !this.#pastDeadline;
     if (this.#steps.running) this.journal.log("the attempt ends when its running steps have finished");
     const mayStillStore = () => !lease.loss && (hasTime() || lease.sending);

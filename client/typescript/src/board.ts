@@ -46,6 +46,9 @@ const CONTENDED =
 const LONGEST_WAIT_MS = 3_600_000;
 const WHOSE_CALL = "the client of connect() cannot tell which job makes a call";
 const OWN_TOOLS = `${WHOSE_CALL}: get the tools inside the job, with \`await job.board.tools()\``;
+const SCOPED_TOOLS =
+  "the tools of this client reach every group, and its worker has a scope: get a job's tools inside the job, with " +
+  "`await job.board.tools()`, and those for other work from a second connect()";
 const NO_TOOLS_IN_BATCH =
   "the tools of a batch would give each job the messages and locks of the others: " +
   "run these items with board.work, or let all jobs act as one with connect({ agent })";
@@ -117,6 +120,7 @@ export class Board {
   readonly #hasInheritedJob = Boolean(setting("LEASE") ?? setting("BATCH_ITEM"));
   /** The agent name that the client has made up for calls of tools outside a job, if the user has named no agent. */
   #ownAgent: string | undefined;
+  #scopedWorkers = 0;
 
   static {
     warnOfUnknownWords(Board.prototype, (board, subject, message) => {
@@ -126,8 +130,9 @@ export class Board {
 
   constructor(options: api.ConnectOptions = {}) {
     if (options instanceof Binding) {
-      this.#session = options.outer.#session;
-      this.#namedAgent = options.outer.#namedAgent;
+      this.#session = options.attempt.sessionOfJob;
+      // A named agent would share its news and messages among the jobs of all groups.
+      this.#namedAgent = options.attempt.isScoped ? undefined : options.outer.#namedAgent;
       this.#bound = options.attempt;
       return;
     }
@@ -721,7 +726,10 @@ export class Board {
   }
 
   #work(pattern: string, task: Task, options: WorkerOptions): Promise<api.WorkSummary> {
-    return new Worker(this.#session, pattern, task, options, (attempt) => boundTo(attempt, this)).run();
+    const worker = new Worker(this.#session, pattern, task, options, (attempt) => boundTo(attempt, this));
+    if (options.scope === undefined) return worker.run();
+    this.#scopedWorkers++;
+    return worker.run().finally(() => this.#scopedWorkers--);
   }
 
   /** This is `job.waitFor` for a program that `raftboard work` has started. */
@@ -837,6 +845,7 @@ export class Board {
     options: { schema?: (json: api.Answer) => Schema; toolsets?: readonly string[] } = {},
   ): Promise<Record<string, api.Tool<Schema>>> {
     refuseUnknownOptions("tools", options);
+    this.#refuseUnscopedTools();
     const { tools } = await this.#session.send("GET", "tools", { query: { toolsets: options.toolsets?.join() } });
     if (!this.#namedAgent && this.#attempt()?.batch) throw new Permanent(NO_TOOLS_IN_BATCH);
     if (this.#guessedAgent()) throw new Permanent(OWN_TOOLS);
@@ -848,12 +857,22 @@ export class Board {
     return Object.fromEntries(tools.map((one: api.Answer) => [one.name, tool(one)]));
   }
 
+  /** The context cannot be trusted to show that a job makes the call, so a client with a scoped worker has no tools of its own at all. */
+  #refuseUnscopedTools(): void {
+    const guessed = this.#guessedAttempt();
+    if (!this.#scopedWorkers && !guessed?.isScoped) return;
+    this.#session.warnSeldom("scope", SCOPED_TOOLS); // A model's library hands a tool's error to the model.
+    guessed?.complain(SCOPED_TOOLS);
+    throw new Permanent(SCOPED_TOOLS);
+  }
+
   /** The attempt whose locks, messages and posts a tool would use, if only the context says so. A named agent has its own. */
   #guessedAgent(): Attempt | undefined {
     return this.#namedAgent ? undefined : this.#guessedAttempt();
   }
 
   async #callTool(name: string, body: unknown, given?: AbortSignal): Promise<string> {
+    this.#refuseUnscopedTools();
     const postsWithoutKeys = name === "bb_post" && isObject(body) && Boolean(body.to);
     const guessed = postsWithoutKeys ? this.#guessedAttempt() : this.#guessedAgent();
     if (guessed) {

@@ -18,13 +18,15 @@ const EXAMPLE = 'as in job.count("usd", 0.02)';
 
 /** Keeps the secrets of the environment, and the client's token, out of an attempt's text. */
 export class Mask {
+  /** The credential of a scoped job. */
+  jobToken = "";
   #secrets: string[] | undefined;
 
   constructor(private readonly session: Session) {}
 
   bytes(text: string): Buffer {
     this.#secrets ??= secretsIn(process.env);
-    return Buffer.from(masked(text, [...this.#secrets, this.session.access.token ?? ""]));
+    return Buffer.from(masked(text, [...this.#secrets, this.session.access.token ?? "", this.jobToken]));
   }
 
   /** Returns a short text without secrets. It masks before it cuts, or the start of a secret would stay. */

@@ -188,7 +188,7 @@ function usableOrigins(access: Access, texts: string[], fromAfar: boolean): stri
   const isUsable = (url: URL) => {
     if (url.protocol !== protocol) return false;
     if (isLoopback(url)) return !fromAfar;
-    return protocol === "https:" || !access.token;
+    return protocol === "https:" || !access.hasSecret;
   };
   const urls = texts.flatMap((text) => (URL.canParse(text) ? new URL(text) : []));
   return urls.filter(isUsable).map((url) => url.origin);

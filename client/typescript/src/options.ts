@@ -7,7 +7,7 @@ const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert",
 const STEERING = ["status", "dependents", "dryRun", "signal", "idempotencyKey"];
 const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs"];
 const STOPPING = ["signal", "drainTimeoutMs", "handleSignals"];
-const WORK = ["concurrency", "untilEmpty", "input", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", ...STOPPING];
+const WORK = ["concurrency", "untilEmpty", "input", "scope", "ttlMs", "timeLimitMs", ...RETRIES, "hidden", ...STOPPING];
 /** `runJobs` stops a test's workers itself. */
 const TEST_WORK = [...WORK.filter((name) => name !== "signal" && name !== "untilEmpty"), "tolerate"];
 

@@ -47,12 +47,14 @@ export interface Call extends RequestOptions {
   whileArriving?: () => () => void;
   /** The answer is `{ stream, leaveNode }`. The caller closes the stream, and calls `leaveNode` if it breaks off. */
   streams?: boolean;
+  /** The credential of a scoped job, which takes the place of the client's, and the lanes that belong to it. */
+  job?: { token: string; lanes: Lane[] };
 }
 
 export type Send = (method: string, path: string, call: Call) => Promise<Answer>;
 
 /** A series of idempotency keys that one call at a time uses. The board keeps only the newest, so a client never runs out. */
-interface Lane {
+export interface Lane {
   name: string;
   counter: number;
   /** A request of this lane got no answer. If it arrives late, only the board's record of the lane stops it, so close keeps the lane. */
@@ -131,7 +133,17 @@ export class Session {
   /** The board's revision has gone back. Every later call throws this. */
   #lostWrites: Error | undefined;
 
-  constructor(options: ConnectOptions) {
+  /** Given another session, it shares the settings and connections of that. */
+  constructor(options: ConnectOptions | Session) {
+    if (options instanceof Session) {
+      this.access = options.access;
+      this.board = options.board;
+      this.timeoutMs = options.timeoutMs;
+      this.warn = options.warn;
+      this.incarnation = options.incarnation;
+      this.#members = options.#members;
+      return;
+    }
     this.access = new Access(options);
     this.board = options.board ?? setting("BOARD") ?? "default";
     this.timeoutMs = options.timeoutMs ?? milliseconds(setting("TIMEOUT") ?? "10s");
@@ -195,7 +207,8 @@ export class Session {
     if (mayCauseEvents && this.#startingWatches.size) await Promise.allSettled(this.#startingWatches);
     const run = async () => {
       const needsKey = method !== "GET" && call.idempotencyKey === undefined;
-      let lane = needsKey ? (this.#lanes.pop() ?? { name: `lane:${randomName()}:`, counter: 0 }) : undefined;
+      const lanes = call.job?.lanes ?? this.#lanes;
+      let lane = needsKey ? (lanes.pop() ?? { name: `lane:${randomName()}:`, counter: 0 }) : undefined;
       const idempotencyKey = lane ? lane.name + (++lane.counter).toString(16).padStart(12, "0") : call.idempotencyKey;
       try {
         // This call may have queued for #inFlight. Its timeout starts at the cluster's latest answer to any call, if that came later.
@@ -206,7 +219,7 @@ export class Session {
         if (call.forModel && error instanceof RaftboardError && error.details.text) return error.details;
         throw error;
       } finally {
-        if (lane) this.#lanes.push(lane);
+        if (lane) lanes.push(lane);
       }
     };
     try {
@@ -301,7 +314,7 @@ export class Session {
   #finalError(refusal: RaftboardError, tries: Tries, call: Call): RaftboardError {
     const { code } = refusal.details;
     if (tries.inDoubt && HIDES_EARLIER_TRIES.includes(code)) return this.#unavailable(tries, call);
-    if (code !== "unauthenticated" || !this.access.origin) return refusal;
+    if (code !== "unauthenticated" || !this.access.origin || call.job) return refusal;
     return new RaftboardError({ ...refusal.details, hint: `the token comes from ${this.access.origin}: log in with a new string` });
   }
 
@@ -349,7 +362,7 @@ export class Session {
   }
 
   #headers(call: Call, onBoard: boolean, leaderWaitMs: number): Record<string, string> {
-    const headers = this.credentials();
+    const headers: Record<string, string> = call.job ? { authorization: `Bearer ${call.job.token}` } : this.credentials();
     headers["user-agent"] = "raftboard-typescript";
     headers["raftboard-leader-wait-ms"] = String(Math.ceil(leaderWaitMs));
     if (call.idempotencyKey) headers["idempotency-key"] = call.idempotencyKey;

@@ -476,6 +476,11 @@ export interface WorkOptions extends HiddenOption {
   /** @deprecated `true` does nothing, and `false` is refused. */
   strict?: boolean;
   concurrency?: number;
+  /**
+   * Confines `job.board` and its tools to the job's own group of the worker's pattern, and to these keys, such as "findings/{group}/**".
+   * The group is the segment of the job's key at the pattern's first whole `*`. It is no sandbox for the job's own code.
+   */
+  scope?: string | readonly string[];
   /** How long a lease lives after each renewal. The default is 30 s, or the namespace's own lease time. */
   ttlMs?: number;
   /** Returns when no item is left. It throws the code "stuck" if only parked items, or items that depend on them, are left. */

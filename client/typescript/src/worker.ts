@@ -10,6 +10,7 @@ import { Journal, Reporter } from "./journal.js";
 import { JobLease } from "./lease.js";
 import { Loops } from "./loops.js";
 import { PieceTimer } from "./pieces.js";
+import { checkScope, type Scope } from "./scope.js";
 import type { Call, Session } from "./session.js";
 import { noteWorkerEnd, noteWorkerStart, type Stoppable } from "./signals.js";
 import { Sync } from "./sync.js";
@@ -37,6 +38,7 @@ export class Worker implements Stoppable {
   readonly #reporter: Reporter;
   readonly #pieceTimer = new PieceTimer();
   readonly #claimer: Claimer;
+  #scope: Scope | undefined;
   #error: unknown;
   #deadline: NodeJS.Timeout | undefined;
   #pastDeadline = false;
@@ -73,6 +75,7 @@ export class Worker implements Stoppable {
     const { concurrency = 1, handleSignals = true, signal } = this.options;
     checkWorkOptions(this.options);
     checkTask(this.task);
+    checkScope(this.options, "many" in this.task);
     const size = "size" in this.task ? this.task.size : 1;
     if (signal?.aborted) return this.#summary;
     const drain = () => this.#stop();
@@ -82,7 +85,9 @@ export class Worker implements Stoppable {
     const over = new AbortController();
     const backgroundTasks = this.#startBackgroundTasks(over.signal);
     try {
-      await this.#loops.start(await this.#advisor.start(this.pattern, this.#untilDrained), this.#untilDrained);
+      const pattern = await this.#advisor.start(this.pattern, this.#untilDrained);
+      await this.#adoptScope(pattern);
+      await this.#loops.start(pattern, this.#untilDrained);
       await Promise.all(Array.from({ length: concurrency }, (_, number) => this.#serve({ number, size, nonce: "", overdue: [] })));
     } catch (error) {
       this.#stop(error);
@@ -96,6 +101,13 @@ export class Worker implements Stoppable {
     noteWorkerEnd(this, this.session.warn);
     if (this.#error) throw this.#error;
     return this.#summary;
+  }
+
+  /** A scope that the board would refuse stops the worker before it has used an attempt of any item. */
+  async #adoptScope(pattern: string): Promise<void> {
+    if (this.options.scope === undefined) return;
+    this.#scope = { pattern, scope: [this.options.scope].flat() };
+    await this.session.send("POST", "scope/check", { ...this.#untilDrained, body: this.#scope, idempotencyKey: "" });
   }
 
   #startBackgroundTasks(signal: AbortSignal): Promise<unknown> {
@@ -191,7 +203,8 @@ export class Worker implements Stoppable {
     const lease = new JobLease(this.#sync, grant, this.#draining, waitsForRoom, () => keeper.renewedAt(slot.loop));
     keeper.expect(grant.ttl_ms);
     const journal = new Journal(grant.lease, this.#reporter);
-    return new Attempt(lease, journal, new RunTrace(this.pattern, grant), this.#pieceTimer, slot, this.options, this.boardOf, batch);
+    const host = { options: this.options, scope: this.#scope, pieceTimer: this.#pieceTimer, boardOf: this.boardOf };
+    return new Attempt(lease, journal, new RunTrace(this.pattern, grant), slot, host, batch);
   }
 
   async #run(attempt: Attempt, askedAt: number, fn: (job: Job<never>) => unknown, claimsNext: () => boolean): Promise<void> {

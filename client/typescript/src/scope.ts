@@ -1,0 +1,68 @@
+// The option scope of a worker: whatever a job does through job.board uses a credential that reaches only the keys of its group.
+import { failure, hasCode } from "./errors.js";
+import type { JobLease } from "./lease.js";
+import { type Call, type Lane, Session } from "./session.js";
+import type { Answer, WorkOptions } from "./types.js";
+
+/** The body of the requests that check a scope and that make a credential. */
+export type Scope = { pattern: string; scope: string[] };
+
+export function checkScope({ scope }: WorkOptions, isBatch: boolean): void {
+  if (scope === undefined) return;
+  if (![scope].flat().every((pattern) => typeof pattern === "string")) {
+    throw new TypeError('the option scope takes a pattern or a list of patterns: write { scope: "findings/{group}/**" }');
+  }
+  if (isBatch) throw new TypeError("a batch would mix the jobs of several groups in one function: use board.work with the option scope");
+}
+
+/** The session of one scoped job. It uses the worker's connections, and asks for the job's credential at its first call. */
+export class JobSession extends Session {
+  /** The board keeps the idempotency keys of each job apart. */
+  readonly #lanes: Lane[] = [];
+  #token: Promise<string> | undefined;
+
+  /** `onToken` gets the credential before it is used. */
+  constructor(
+    private readonly lease: JobLease,
+    private readonly scope: Scope,
+    private readonly onToken: (token: string) => void,
+  ) {
+    super(lease.session);
+  }
+
+  override async send(method: string, path: string, call: Call = {}): Promise<Answer> {
+    const { session, grant } = this.lease;
+    call.signal?.throwIfAborted();
+    this.#token ??= this.#askForToken();
+    const job = { token: await this.#token, lanes: this.#lanes };
+    return session.send(method, path, { ...call, job }).catch((error) => {
+      // Callers know this code from a job without a scope.
+      const hasEnded = hasCode(error, "unauthenticated") && error.details.field === "lease";
+      throw hasEnded ? failure("no_lease", `${grant.key}: ${error.details.message}`, error.details.hint) : error;
+    });
+  }
+
+  async #askForToken(): Promise<string> {
+    try {
+      const { token } = await this.lease.send("POST", "credential", { body: this.scope });
+      this.onToken(token);
+      return token;
+    } catch (error) {
+      this.#token = undefined; // The next call asks again.
+      throw error;
+    }
+  }
+
+  /** They would give another thread the worker's token. */
+  override directions(): never {
+    throw failure("forbidden", "a job with a scope gets no locks", "keep what its group shares in the keys of its scope");
+  }
+
+  override warnSeldom(subject: string, message: string): void {
+    this.lease.session.warnSeldom(subject, message);
+  }
+
+  override holdWritesFor(start: Promise<unknown>): void {
+    this.lease.session.holdWritesFor(start);
+  }
+}
