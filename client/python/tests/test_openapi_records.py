@@ -43,6 +43,7 @@ PARSED = {
     raftboard.Result: "Result",
     raftboard.Retried: "Retried",
     raftboard.Rule: "Rule",
+    raftboard.RunEvent: "RunEvent",
     raftboard.Sent: "sendMessage",
     raftboard.Standings: "getStandings",
     raftboard.Steered: "cancelItems editItems retryItems",
@@ -65,6 +66,7 @@ ASSEMBLED = {
 # The names that the client asks for although their schema rightly lacks them.
 NOT_IN_SCHEMA = {
     "Attachment.ticket",  # Only a file that was just uploaded has one.
+    "RunEvent._text",  # The client keeps the text that it has parsed.
     "Upload.ref",  # Only a file that was read has one.
     "retryItems.left_alone",  # The client adds it up.
 }

@@ -32,6 +32,8 @@ def blocking(board: Board) -> None:
     with board.claim_batch("claims/*", 8) as leases:
         assert_type(board.finish_batch(leases, [lease.input for lease in leases]), list[Result])
     board.work_batch("claims/*", lambda leases: [lease.input for lease in leases], size=8)
+    with board.follow("claims/a", children=True) as events:
+        assert_type(next(events).sse(), str)
     assert_type(next(board.inbox()), Message)
     assert_type(board.ask("human", "May I?"), Message | None)
     assert_type(board.cancel("claims/*", reason="wrong prompt"), Steered)
@@ -48,6 +50,7 @@ def blocking(board: Board) -> None:
 
 async def awaiting(board: AsyncBoard) -> None:
     assert_type(await board.get("draft"), Entry | None)
+    assert_type([event.sse() async for event in await board.follow("claims/a")], list[str])
     async with board.claim(next="claims/*") as lease:
         assert_type(lease, AsyncLease)
         assert_type(lease.board, AsyncBoard)

@@ -14,7 +14,7 @@ import typing as _typing
 
 from . import _causes, _guesses
 from ._backlog import Item, Posted
-from ._blocking import Board, Lease, Lock, PhaseLock, Watch
+from ._blocking import Board, Follow, Lease, Lock, PhaseLock, Watch
 from ._board import AsyncBoard
 from ._causes import Interrupted, PauseWorker, Permanent, RetryAfter, StopWork, Suspended
 from ._connect import connect, connect_async
@@ -34,6 +34,7 @@ from ._errors import (
     Unavailable,
     UnknownOutcome,
 )
+from ._following import AsyncFollow, RunEvent
 from ._inbox import Agent, Message, News, Sent
 from ._lease import AsyncLease
 from ._locks import AsyncLock, Unlocked
@@ -73,6 +74,7 @@ from ._watch import AsyncWatch
 __all__ = [
     "Agent",
     "AsyncBoard",
+    "AsyncFollow",
     "AsyncLease",
     "AsyncLock",
     "AsyncPhaseLock",
@@ -94,6 +96,7 @@ __all__ = [
     "Error",
     "Event",
     "Expert",
+    "Follow",
     "Forbidden",
     "Gone",
     "Hit",
@@ -134,6 +137,7 @@ __all__ = [
     "Retried",
     "RetryAfter",
     "Rule",
+    "RunEvent",
     "Scrub",
     "Sent",
     "SharedFile",

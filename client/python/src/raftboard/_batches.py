@@ -281,7 +281,7 @@ async def send_endings(session: Session, endings: Sequence[Ending]) -> Object:
     The answer is empty if the request is too large. The caller then ends the leases one by one.
     """
     for ending in endings:
-        await ending.hold.flush_additions()
+        await ending.hold.flush_before(ending.how)
     for ending in endings:
         ending.hold.ending = True
     try:

@@ -14,6 +14,7 @@ from ._claiming import AsyncBlock, Block, Grant
 from ._client import Client, not_constructed
 from ._disk import Hidden
 from ._engine import BlockingRunner, Coro, drive
+from ._following import AsyncFollow, RunEvent
 from ._guesses import checking_arguments
 from ._inputs import Input, InputType
 from ._lease import AsyncLease, ItemGrant
@@ -100,6 +101,24 @@ class Watch(_Iterator[Event]):
 
     def __init__(self, watch: AsyncWatch) -> None:
         super().__init__(drive(_awaited(watch)))
+
+
+class Follow(_Iterator[RunEvent]):
+    """An iterator over the events of a run. Its connection is closed at the run's end, or if you drop or close it."""
+
+    def __init__(self, follow: AsyncFollow) -> None:
+        super().__init__(drive(_awaited(follow)))
+        self._async = follow
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Stop following. The run goes on. This also ends the wait of another thread for an event."""
+        drive(self._async.aclose())
 
 
 class _BlockingGrant(Grant):
@@ -269,6 +288,7 @@ class Board(Client):
     counts = _call(AsyncBoard.counts)
     logs = _call(AsyncBoard.logs)
     follow_logs = _iterate(AsyncBoard.follow_logs)
+    follow = _adapt(AsyncBoard.follow, Follow)
     sums = _call(AsyncBoard.sums)
 
     waits = _iterate(AsyncBoard.waits)

@@ -10,6 +10,7 @@ from ._client import not_constructed
 from ._deliberation import DeliberationCalls
 from ._erase import EraseCalls
 from ._errors import refused
+from ._following import AsyncFollow
 from ._guesses import checking_all_arguments
 from ._inbox import InboxCalls
 from ._keys import DeleteCalls, KeyCalls
@@ -121,6 +122,23 @@ class AsyncBoard(
         """
         query = {"pattern": patterns, "kind": kinds, "to": to, "values": values}
         return AsyncWatch(self, query, {"after_rev": after_rev, "cursor": cursor}, timeout)
+
+    def follow(self, key: str, *, after: str | None = None, children: bool = False) -> AsyncFollow:
+        """Iterate over an item's states, progress and emitted pieces, in order and until its end. See RunEvent.
+
+        It begins with what the board has, or behind the event whose `cursor` you pass as `after`. With `children`, it
+        includes the item's descendants. It outlives outages, without a gap or a repeat. A missing item or a bad cursor
+        raises at once; under asyncio, write `events = await board.follow(key)` for that.
+
+        >>> def greet(lease):
+        ...     lease.step("draft", lease.emit, "Hello")
+        ...     return "greeted"
+        >>> posted = board.post("claims/greeting", None)
+        >>> summary = board.work("claims/greeting*", greet, until_empty=True)
+        >>> [event.value or event.result for event in board.follow("claims/greeting") if event.kind in ("piece", "end")]
+        ['Hello', 'greeted']
+        """
+        return AsyncFollow(self, key, after, children)
 
     async def request(
         self,

@@ -376,6 +376,8 @@ class BorrowedClaim(Claim):
         if excused and not any(hold.workspace.left_to_worker for hold in self.holds):
             return await super()._settle(cause)
         for hold in self.holds:
+            with suppress(Unavailable):
+                await hold.flush_pieces()
             await hold.stop()
 
 

@@ -34,6 +34,7 @@ from ._engine import backoff, in_thread, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, NotDone, RateLimited, Unavailable, UnknownOutcome, refusal
 from ._kept import KeptOutput
 from ._latch import Latch
+from ._pieces import Outbox
 from ._records import Object, decode, encode, given, millis
 from ._request import Request, post
 from ._session import MAX_BODY_BYTES, Session
@@ -52,7 +53,7 @@ TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
 
 # A worker sends what these routes of a lease take as a part of `sync`, in the member of the same name.
-PARTS = frozenset(("complete", "fail", "release", "steps"))
+PARTS = frozenset(("complete", "fail", "release", "steps", "emit"))
 RENEWALS_MEET_IN = 0.01  # A heartbeat waits for so many seconds, so that other heartbeats can share its request.
 
 
@@ -125,6 +126,8 @@ class JobAgent(Protocol):
 class Hold:
     """The private state behind one lease, which it renews until the lease ends. Users see a Lease, which wraps it."""
 
+    _outbox: Outbox | None = None  # Most jobs emit nothing, and so get none.
+
     def __init__(self, session: Session, grant: Object, sent: float, renewal: Request | None = None) -> None:
         self.session, self.grant = session, grant
         self.ttl: float = grant["ttl_ms"] / 1000
@@ -165,6 +168,7 @@ class Hold:
         self.agent: JobAgent | None = None  # While a worker's job runs.
         # If this is true, all calls of the job are made as `agent`. Otherwise only those that are passed the lease are.
         self.separate = False
+        self._is_closed = False
         self._loss: LeaseLost | None = None
         self._expiry: LeaseLost | None = None  # The loss, if only this client's clock has shown it.
         self.is_renewing = False
@@ -234,6 +238,36 @@ class Hold:
         if self.additions:
             await self.additions.flush()
 
+    @property
+    def outbox(self) -> Outbox:
+        if self._outbox:
+            return self._outbox
+        # Several threads may emit a first piece, and `setdefault` gives all of them the same outbox.
+        new = Outbox(self.session, self.grant, self.send, self._takes_pieces, self.give_up)
+        outbox: Outbox = vars(self).setdefault("_outbox", new)
+        return outbox
+
+    def _takes_pieces(self) -> bool:
+        # A worker that gives an item back has told its job that the lease is lost, but the board still takes them.
+        return not (self._is_closed or self.settled) and (self.given_up or self._may_live())
+
+    def reset_pieces(self, step: str) -> None:
+        if self._outbox:
+            self._outbox.reset(step)
+
+    async def flush_pieces(self) -> None:
+        if self._outbox:
+            await self._outbox.flush()
+
+    async def flush_before(self, ending: str) -> None:
+        """Send what must reach the board before the lease ends. Only a result depends on its pieces."""
+        await self.flush_additions()
+        try:
+            await self.flush_pieces()
+        except Unavailable:
+            if ending == "done":
+                raise
+
     def warn(self, notice: str) -> None:
         """Write to the attempt's log and to the program's."""
         self.attempt_log.write(f"{notice}\n")
@@ -267,6 +301,7 @@ class Hold:
 
     def close(self) -> None:
         """Close the log, and remove what other processes have noted under the lease unless they go on with it."""
+        self._is_closed = True
         self.attempt_log.close(last=self.ended != "detached")
         may_have_notes = "lease" in self.grant and not self.steps.is_private
         if may_have_notes and self.ended != "detached" and not self.workspace.inherited:
@@ -376,10 +411,10 @@ class Hold:
         if error.cause in HALTS:
             self.halted.set()
 
-    async def give_up(self) -> None:
+    async def give_up(self, why: str = "was interrupted") -> None:
         """Tell work that goes on in another thread that its lease is about to be given back."""
         self.given_up |= not self.loss()
-        message = f"the worker was interrupted, and gave {self.grant['key']} back"
+        message = f"the worker {why}, and gave {self.grant['key']} back"
         await self.refused(LeaseLost.make("no_lease", message, "stop the work"))
 
     async def stop_job(self) -> None:
@@ -413,8 +448,9 @@ class Hold:
             head += f'"claim":{request.items},"slot":{self.slot},'
         if verb == "fail" and self.is_item:
             head += f'"attempt":{self.grant["attempt"]},"of_batch":{str(self.fails_with_batch).lower()},'
+        body = request.body[len(b'{"pieces":') : -1] if verb == "emit" else request.body  # That part is a bare list.
         try:
-            return await self.sync.send([f'{head}"{verb}":'.encode(), request.body, b"}"], request, self._may_live)
+            return await self.sync.send([f'{head}"{verb}":'.encode(), body, b"}"], request, self._may_live)
         except Error as error:
             if not (error.code == "too_large" and request.smaller):
                 raise
@@ -425,7 +461,7 @@ class Hold:
 
     async def finish(self, request: Request, how: str) -> Object:
         """Send the request that ends the lease, even if the lease seems lost, because only the board knows."""
-        await self.flush_additions()
+        await self.flush_before(how)
         self.ending = True
         try:
             bodies = [(self.attempt_log, request.body)]
@@ -541,8 +577,8 @@ async def send_txn(session: Session, request: Request, ops: Sequence[Object]) ->
         if how == "done" and not names_files:
             await in_thread(partial(hold.workspace.refuse_to_drop_outputs, "the txn"))
     limited = [hold for hold, how, _ in endings if how == "given_back" and hold.worker_limit]
-    for hold, _, _ in endings:
-        await hold.flush_additions()
+    for hold, how, _ in endings:
+        await hold.flush_before(how)
     for hold, _, _ in endings:
         hold.ending = True
     try:
@@ -649,6 +685,8 @@ async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], reque
     while True:
         try:
             await hold.flush_additions()
+            if request.method != "GET":
+                await hold.flush_pieces()
             return await hold.send(request)
         except LeaseLost as error:
             if not hold.ending:

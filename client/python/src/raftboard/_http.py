@@ -43,6 +43,15 @@ class Response(NamedTuple):
     headers: dict[str, str]
     body: bytes
 
+    @property
+    def is_stream(self) -> bool:
+        """Whether the body is a stream of server-sent events, which is still to be read."""
+        return self.status == 200 and self.headers.get("content-type", "").startswith("text/event-stream")
+
+    @property
+    def is_chunked(self) -> bool:
+        return self.headers.get("transfer-encoding", "").lower() == "chunked"
+
 
 class Connection(asyncio.Protocol):
     """An HTTP connection. Unlike a StreamWriter, it sends nothing when a forked child garbage-collects it.
@@ -117,7 +126,9 @@ class Connection(asyncio.Protocol):
         # The answer has the whole file instead of a range. It is not read, because it may not fit in memory.
         if self.wants_range and status == 200:
             raise NotANode("a proxy has dropped the header Range: make it pass that on")
-        if headers.get("transfer-encoding", "").lower() == "chunked":
+        if (start := Response(status, headers, b"")).is_stream:
+            return start
+        if start.is_chunked:
             body = await self._read_chunks()
         elif "content-length" in headers:
             try:
@@ -389,7 +400,8 @@ class Node:
         self.heard_at = now()
         if connection.is_large:
             self._transfer_moved_at = self.heard_at
-        self.keep_idle(connection)
+        if not response.is_stream:
+            self.keep_idle(connection)
         return response
 
     def keep_idle(self, connection: Connection) -> None:
@@ -463,6 +475,36 @@ class Node:
     def close_idle(self) -> None:
         for connection in list(self._idle):
             self._drop(connection)
+
+
+class Stream:
+    """The body of an answer that goes on for long. It owns its connection."""
+
+    def __init__(self, node: Node, connection: Connection, response: Response) -> None:
+        self.node, self._connection, self._is_chunked = node, connection, response.is_chunked
+        self._left_in_chunk = 0
+        # This makes the connection pause while its reader is behind, so that a slow caller takes no memory.
+        connection.reader.set_transport(connection.transport)
+
+    async def read(self) -> bytes:
+        """Return the next bytes, or none once the body has ended or broken off. A cancellation loses nothing."""
+        reader = self._connection.reader
+        if not self._is_chunked:
+            return await reader.read(START_BYTES)
+        try:
+            while not self._left_in_chunk:
+                if size := (await reader.readuntil(b"\r\n")).partition(b";")[0].strip():  # An empty line ends a chunk.
+                    self._left_in_chunk = int(size, 16)
+                    if not self._left_in_chunk:
+                        return b""
+        except (EOFError, ValueError, asyncio.LimitOverrunError):
+            return b""
+        data = await reader.read(min(self._left_in_chunk, START_BYTES))
+        self._left_in_chunk -= len(data)
+        return data
+
+    def close(self) -> None:
+        self._connection.transport.abort()
 
 
 # One try of a request

@@ -17,6 +17,7 @@ from ._client import Client
 from ._config import File
 from ._counts import Totals, checked_counts
 from ._disk import Attach, Hidden
+from ._emitting import emit
 from ._engine import BlockingRunner, T, drive, log
 from ._errors import Error, Gone, RateLimited, Unavailable, refused
 from ._guesses import explaining_arguments
@@ -156,6 +157,17 @@ class ItemGrant(Grant, Generic[Input]):
         if isinstance(text, Mapping) and self._held.steps.is_first_time((set_totals, "")):
             self._held.warn("progress shows a dict only as text: to count, write lease.progress(pages=3)")
         set_totals(self._held, None if text is None else str(text), counts)
+
+    def emit(self, value: object) -> None:
+        """Send a piece of output, such as a model's next words, to those who follow the item. It needs no `await`.
+
+        Call it inside the step that makes the output. Readers keep the pieces of a stored step. They get a reset for a
+        step that fails, and for the pieces outside steps when the job runs again. Adjacent texts may arrive joined.
+
+        A value that is not JSON or has more than 64 KiB raises at once. If the board refuses pieces, readers get a gap,
+        and the next call raises that refusal. This waits only while 8 MiB are unsent, and raises NotDone if that lasts.
+        """
+        emit(self._held, value)
 
     def add(self, /, *unnamed: Never, **amounts: float | None) -> None:
         """Add what one call has cost, as in `add(usd=0.02, tokens=1200)`. This never waits, so it needs no `await`.
@@ -404,6 +416,7 @@ class AsyncLease(ItemGrant[Input], AsyncGrant):
         if not self._held.workspace.inherited:  # Otherwise `raftboard work` stores the files.
             await self._run.compute(self._held.workspace.refuse_to_drop_outputs, "detach")
         session = self._held.session
+        await self._run(self._held.flush_pieces())
         await self._run(session.reporter.flush(session.config.timeout, [self._held.attempt_log]))
         await self._run(self._held.stop("detached"))
         return self.handle

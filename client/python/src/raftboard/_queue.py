@@ -280,6 +280,8 @@ class QueueCalls(Client):
                     lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"), setting(None, "HIDDEN"))
                 with writes_under(claim.holds):
                     yield lease
+                # The worker that started this program takes its end for success, even if pieces are still unsent.
+                await self._run(lease._held.flush_pieces())
         except Suspended as suspended:
             if isinstance(claim, BorrowedClaim) and suspended.key == claim.answer["key"]:
                 raise SuspendedProgram(suspended.key, suspended.name) from None

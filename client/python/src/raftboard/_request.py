@@ -25,6 +25,7 @@ class Request:
     job_agent: str = ""  # The name of a job that acts in place of the session's agent.
     renews: float = 0  # The duration of the lease that the request renews. Such a request does not queue behind others.
     on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
+    on_stream: Callable[[Any], None] | None = None  # Gets the Stream of an answer with server-sent events, to own it.
     smaller: Callable[[], bytes] | None = None  # Gives another body to try if this one is too large.
     piece: range | None = None  # The range of a file that it uploads or downloads. A download returns it as `data`.
     items: int = 0  # How many items it claims as a part of a worker's `sync`.

@@ -35,7 +35,7 @@ from ._errors import (
     python_hint,
     refusal,
 )
-from ._http import ClientRefused, Node, NotANode, Response, Try, Window
+from ._http import ClientRefused, Node, NotANode, Response, Stream, Try, Window
 from ._members import Members
 from ._origin import item_behind, job_behind
 from ._proxy import has_no_route
@@ -460,8 +460,13 @@ class Call:
         try:
             exchange = node.exchange(connection, request.method, self.target, self.headers | credentials, request.body)
             response = await attempt.answer(connection, exchange, held, self._arriving)
+            if response.is_stream and request.on_stream:
+                request.on_stream(Stream(node, connection, response))
+            elif response.is_stream:
+                connection.transport.abort()
+                raise NotANode("the answer is a stream of events: use board.follow or board.watch")
             has_data = request.piece and response.status == 206 and response.body
-            answer: Object = {"data": response.body} if has_data else _decode(response)
+            answer: Object = {"data": response.body} if has_data or response.is_stream else _decode(response)
         except (NotANode, ClientRefused, Throttled):
             self.unanswered -= 1
             raise

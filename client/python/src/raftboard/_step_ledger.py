@@ -54,6 +54,7 @@ class StepCall:
 
     name: StepName
     started: bool = False  # Its function has been called.
+    has_failed: bool = False  # Its function has raised, or its result was refused.
     inside: tuple[str, ...] = ()  # The steps around it, the outermost first.
     is_jobs_own: bool = False  # The job's own thread or one of its tasks runs it, and no pool.
     orphan: asyncio.Task[Any] | None = None  # The task in which the call goes on after its caller was cancelled.

@@ -24,7 +24,7 @@ from typing import Any, TypeVarTuple, get_args, get_origin
 
 from ._causes import StopWork
 from ._engine import PARTING_TIME, BlockingRunner, Runner, in_thread, log, now
-from ._errors import Error, LeaseLost
+from ._errors import Error, LeaseLost, Unavailable
 from ._holding import Hold, send_patiently, send_with_counts
 from ._job_context import is_in_job, is_inside_step, steps_around_caller
 from ._kept import KeptValue
@@ -90,6 +90,7 @@ class _Step:
     call: StepCall
     function: Callable[[], Any]
     returns: Any
+    is_handed_in: bool = False  # The result of its function has been sent to the board.
 
     @property
     def name(self) -> str:
@@ -155,8 +156,16 @@ class _Step:
         return True
 
     async def _compute(self) -> Any:
+        self.hold.reset_pieces(self.name)  # An earlier call may have been cancelled while it stored its result.
         with step_span(self.name, self.hold.grant, self.hold.trace):
-            return await self._run_and_store()
+            try:
+                return await self._run_and_store()
+            except BaseException as error:
+                is_refused = isinstance(error, Error) and not isinstance(error, Unavailable | LeaseLost)
+                if is_refused or not self.is_handed_in:  # Otherwise the step may be stored, and its pieces must stay.
+                    self.call.has_failed = True
+                    self.hold.reset_pieces(self.name)
+                raise
 
     async def _run_and_store(self) -> Any:
         files = self.hold.workspace.files_of_result()
@@ -175,6 +184,7 @@ class _Step:
         if self.hold.workspace.files_of_result() != files:
             self._warn("is not stored, because the job's files changed while it ran")
             return value
+        self.is_handed_in = True
         try:
             await self._hand_in(data)
         except Exception as error:
