@@ -3,15 +3,17 @@
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Literal
+from typing import Any, Literal, Self
 
 from ._engine import log
 from ._errors import Error, LeaseLost, NotFound
 from ._inbox import _Attempt, _job, acting_job
+from ._job_context import holds_behind
 from ._job_posts import between_waits, identify, job_of_post, posting_as
 from ._lease import ItemGrant
 from ._records import Object, Result, SharedFile, encode
 from ._request import Request, get, post
+from ._scope import refuse_outer_tool
 from ._search import SearchCalls
 
 LONGEST_TOOL_WAIT = 3600.0
@@ -84,7 +86,7 @@ class AgentCalls(SearchCalls):
             return Result.parse({"outcome": "ok"})
         return await self._write(post("transcript/accept", token=token))
 
-    async def memory(self, command: Mapping[str, Any], *, lease: ItemGrant | None = None) -> str:
+    async def memory(self, command: Mapping[str, Any], *, lease: ItemGrant | Literal[""] | None = None) -> str:
         """Run a memory command on the shared files: view, create, str_replace, insert, delete or rename.
 
         The returned text is for the model, and may tell it of a refusal that it can mend. Claude's memory tool starts
@@ -95,7 +97,8 @@ class AgentCalls(SearchCalls):
             if isinstance(command.get(name), str):
                 command[name] = re.sub(r"^/memories(?=/|$)", "/shared_memory", command[name])
         wait = LONGEST_TOOL_WAIT if command.get("command") == "wait" else 0
-        return await self._observe(Request("POST", "memory", encode(command), wait=wait), lease)
+        request = Request("POST", "memory", encode(command), wait=wait)
+        return await self._for_tool(lease)._observe(request, lease or None)
 
     async def read_file(self, path: str) -> SharedFile | None:
         """Read a shared file by its path or id, or an earlier version as "f-3@2". A missing file gives None.
@@ -134,12 +137,13 @@ class AgentCalls(SearchCalls):
 
         In a worker's job, call it on `lease.board`, or pass the `lease`. The call is then made as that job's own agent,
         from any thread or task. `bb_post` with `to` follows the rules of `post_to`, also for `lease=""`.
+        While a worker with a `scope` runs, its client refuses a call that names neither a lease nor `lease=""`.
         """
         waits = name in ("mem_wait", "swarm_wait") or arguments.get("command") == "wait" or arguments.get("wait")
         searches = name == "bb_search" or arguments.get("about")
         wait = LONGEST_TOOL_WAIT if waits else self._search_wait if searches else 0
         request = Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait)
-        client = posting_as(self, lease)
+        client = self._for_tool(lease)
         if name != "bb_post":
             return await client._observe(request, lease or None)
         with client._tracing_post(str(arguments.get("to") or "**")):
@@ -152,9 +156,17 @@ class AgentCalls(SearchCalls):
                     request = replace(request, query={"lease": job.handle, "call": call, "during": during})
                 return await client._observe(request, lease or None)
 
+    def _for_tool(self, lease: ItemGrant | Literal[""] | None) -> Self:
+        client = posting_as(self, lease)
+        if not (client._job and client._job.hold):
+            refuse_outer_tool(self._session, list(holds_behind()), is_of_no_job=client._job is not None)
+        return client
+
     async def _send_as_agent(self, request: Request, lease: ItemGrant | None = None) -> Object:
         """Send a request as the agent of the caller's job if that has one, and otherwise as the client's agent."""
         hold = acting_job(self) if lease is None else lease._held
+        if self._session is not self._session.root:
+            return await self._send(replace(request, as_agent=True))
         if hold and hold.session is self._session and (agent := hold.agent):
             return await self._run_for_job(agent.send(request))
         if lease is not None:

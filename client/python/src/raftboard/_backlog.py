@@ -270,7 +270,8 @@ def _check_items(backlog: Backlog, board: Object) -> None:
 
 
 async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
-    author = client._config.name or (await client._send(get("/v1/whoami")))["principal"]
+    # A scoped job writes under its worker's name, and may not ask for it.
+    author = client._config.name or (await client._run(client._session.root.send(get("/v1/whoami"))))["principal"]
     sizes = {row["key"]: _item_size(row, len(backlog.values[row["key"]]), author) for row in _unsent(backlog, board)}
     room = board.get("room") or {"board_bytes": max(0, board["max_board_bytes"] - board["bytes"])}
     room = room | board.get("disk_room", {})

@@ -21,6 +21,7 @@ from ._lease import AsyncLease, ItemGrant
 from ._locks import AsyncLock, PathGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event
+from ._scope import Patterns, scope_patterns
 from ._steps import Args, run_step
 from ._stopping import JobThreads
 from ._summary import WorkSummary
@@ -364,6 +365,7 @@ class Board(Client):
         function: Callable[[Lease[Input]], Any],
         *,
         input: InputType[Input] = None,
+        scope: Patterns | None = None,
         concurrency: int = 1,
         ttl: float | None = None,
         until_empty: bool = False,
@@ -393,7 +395,7 @@ class Board(Client):
                 raise StopWork("Board.work needs a plain function: use connect_async() for an async one")
             return result
 
-        worker = Worker(self._async, pattern, options, call)
+        worker = Worker(self._async, pattern, options, call, scope=scope_patterns(scope))
         with closing(threads):
             return drive(worker.run())
 

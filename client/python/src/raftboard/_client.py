@@ -15,6 +15,7 @@ from ._guesses import Guiding
 from ._job_context import Job, current_hold
 from ._records import Object, Result
 from ._request import Request
+from ._scope import session_for
 from ._session import Session
 from ._spans import NO_CONTEXT, inherited_context, traced_post
 from ._transfer import Progress, Transfer, references
@@ -109,7 +110,8 @@ class Client(Guiding):
             inherited = list(self._sessions.values())
             incarnation = inherited[-1].incarnation if inherited else self._config.incarnation
             self._sessions.setdefault(current, Session(self._config, incarnation))
-        return self._sessions[current]
+        session = self._sessions[current]
+        return session_for(self._job.hold, session) if self._job and self._job.hold else session
 
     async def _send(self, request: Request) -> Object:
         pattern = request.query.get("pattern")

@@ -26,6 +26,7 @@ _REMOVED = {
     "back_off_alone": "pass retry_for=1800 to keep trying through an outage of 30 minutes, or leave it out",
     "strict": "leave it out, because every refusal raises",
 }
+_NOT_TAKEN = {("work_batch", "scope"): "the items of a batch may be of several groups, so use board.work"}
 
 
 def attribute_advice(name: str, members: Iterable[str], holder: object) -> str:
@@ -99,7 +100,8 @@ def _check_signature(
         unknown = [name for name in options if name not in parameters and method != "request"]
         # The dict drops repeated advice. If no keyword is unknown, the name "" yields the method's usage.
         advice = dict.fromkeys(
-            _keyword_advice(name, parameters) or _usage(method, signature) for name in unknown or [""]
+            _NOT_TAKEN.get((method, name)) or _keyword_advice(name, parameters) or _usage(method, signature)
+            for name in unknown or [""]
         )
         problem = f"{method}() takes no {' or '.join(map(repr, unknown))}" if unknown else f"{method}(): {error}"
         raise TypeError(f"{problem}: {'; '.join(advice)}") from None

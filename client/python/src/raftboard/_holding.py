@@ -165,6 +165,9 @@ class Hold:
         self.attempt_log = AttemptLog(session, grant)
         self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
+        self.slot_loop = ""  # The loop in which a scoped worker holds it.
+        self.scope: Object | None = None  # What a scoped worker asks for its job's credential.
+        self.job_sessions: dict[Session, Session] = {}  # Those with that credential, by the worker's.
         self.agent: JobAgent | None = None  # While a worker's job runs.
         # If this is true, all calls of the job are made as `agent`. Otherwise only those that are passed the lease are.
         self.separate = False
@@ -533,8 +536,8 @@ _holds: WeakKeyDictionary[Session, WeakValueDictionary[tuple[str, int], Hold]] =
 
 def holds_of(session: Session) -> WeakValueDictionary[tuple[str, int], Hold]:
     """The leases of a session, by key and generation."""
-    holds = _holds.get(session)
-    return _holds.setdefault(session, WeakValueDictionary()) if holds is None else holds
+    holds = _holds.get(session.root)
+    return _holds.setdefault(session.root, WeakValueDictionary()) if holds is None else holds
 
 
 def listed_holds(session: Session) -> list[Hold]:

@@ -72,9 +72,18 @@ def posting_as(client: C, lease: ItemGrant | str | None) -> C:
     """Return the client for a post with this `lease=`."""
     if lease is None:
         return client
+    if client._job and client._job.hold and client._job.hold.scope is not None:
+        return _within_scope(client, client._job.hold, lease)
     if isinstance(lease, ItemGrant):
         return client._bound_to(Job(lease._hold.grant["lease"], lease._hold))
     return client._bound_to(Job(lease, _hold_with(client._session, lease)))
+
+
+def _within_scope(client: C, hold: Hold, lease: ItemGrant | str) -> C:
+    """The client of a scoped job stays that job's. With another `lease=` it would have the rights of the worker."""
+    if (lease._hold.grant["lease"] if isinstance(lease, ItemGrant) else lease) != hold.grant["lease"]:
+        raise ValueError("the lease.board of a job with a scope works only for that job: leave lease out")
+    return client
 
 
 def _hold_with(session: Session, handle: str) -> Hold | None:

@@ -25,6 +25,7 @@ from ._patterns import pattern_in_key, queue_pattern
 from ._records import Object, Result, Step, encode, given, millis
 from ._request import Request, get
 from ._rules import Counts
+from ._scope import Patterns, scope_patterns
 from ._spans import inherited_context
 from ._stopping import run_until_halted
 from ._summary import WorkSummary
@@ -298,6 +299,7 @@ class QueueCalls(Client):
         function: Callable[[AsyncLease[Input]], Awaitable[Any]],
         *,
         input: InputType[Input] = None,
+        scope: Patterns | None = None,
         concurrency: int = 1,
         ttl: float | None = None,
         until_empty: bool = False,
@@ -323,6 +325,10 @@ class QueueCalls(Client):
 
         With `input=Ask`, `lease.input` is parsed into that type, as `returns` does for a step. An input that does not
         fit parks its item, and the job does not run. Annotate the job's argument as `Lease[Ask]` or `AsyncLease[Ask]`.
+
+        With `scope="findings/{group}/**"` or a list, `lease.board` and its tools reach only those keys and the job's
+        group: its key's segment at the first whole * of a pattern such as "jobs/*/**". The credential ends with the
+        lease. The outer client refuses tools meanwhile, but its other calls keep your rights, so this is no sandbox.
 
         The worker outlives outages. Once the event `stop` is set, it finishes the items at hand and
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that
@@ -379,7 +385,7 @@ class QueueCalls(Client):
             with Capturing(lease._hold.attempt_log if capture_output else None):
                 return await run_until_halted(result, lease._hold)
 
-        worker = Worker(self, pattern, options, checked)
+        worker = Worker(self, pattern, options, checked, scope=scope_patterns(scope))
         return await worker.run()
 
     async def claims(self, pattern: str | None = None, *, state: str = "held") -> AsyncIterator[Object]:

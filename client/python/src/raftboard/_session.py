@@ -110,6 +110,11 @@ class Session:
         self._renewals = asyncio.Semaphore(MAX_IN_FLIGHT)  # A burst of calls must not cost a lease.
 
     @property
+    def root(self) -> "Session":
+        """The session of the client itself. A scoped job has another, which shares its connections."""
+        return self
+
+    @property
     def nodes(self) -> list[Node]:
         return self.members.nodes
 

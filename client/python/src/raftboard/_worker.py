@@ -14,7 +14,7 @@ from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from functools import partial
 from itertools import chain, count
 from numbers import Real
@@ -52,6 +52,7 @@ from ._presence import Presence, Slot
 from ._records import Object, given, millis
 from ._request import Request
 from ._rules import Queue
+from ._scope import check_scope, running_scoped
 from ._slots import IdleSlots, SlotClaim
 from ._spans import Span, attributes_of, is_tracing, outside_spans
 from ._step_ending import EndingSteps
@@ -93,7 +94,7 @@ class WorkOptions:
     def from_arguments(cls, arguments: Mapping[str, Any]) -> Self:
         """Pick the options by name from the `locals()` of a method that has a parameter for each."""
         check_function(arguments["function"])
-        return cls(**{field.name: arguments[field.name] for field in fields(cls)})
+        return cls(**{each.name: arguments[each.name] for each in fields(cls)})
 
     def check(self) -> None:
         if self.concurrency < 1:
@@ -202,6 +203,7 @@ class BaseWorker(ABC):
     client: Client
     pattern: str
     options: WorkOptions
+    scope: list[str] | None = field(default=None, kw_only=True)  # What a job reaches beside its own group.
 
     def __post_init__(self) -> None:
         self._session = self.client._session
@@ -258,6 +260,7 @@ class BaseWorker(ABC):
             before_sigterm(self._session.engine, self._terminate),
             draining_on_signals(self),
             self._enforcing_drain_timeout(),
+            nullcontext() if self.scope is None else running_scoped(self._session),
         ):
             try:
                 await self.client._run.parallel(concurrency, self._run_slot, self._interrupt)
@@ -388,8 +391,13 @@ class BaseWorker(ABC):
             if not (self._stopping or self._has_started):
                 await self._advisor.start()
                 self.pattern, self._max_attempts = self._advisor.pattern, self._advisor.max_attempts
+                if scope := self._scope_of_jobs():
+                    await check_scope(self._session, scope)
                 self._presence.set_pattern(self.pattern)
                 self._has_started = True
+
+    def _scope_of_jobs(self) -> Object | None:
+        return None if self.scope is None else {"pattern": self.pattern, "scope": self.scope}
 
     async def _run_series(self, slot: Slot) -> None:
         run = self.client._run
@@ -424,6 +432,7 @@ class BaseWorker(ABC):
         self._working[claim] = [hold.name for hold in holds]
         for hold in holds:
             hold.workspace.worker, hold.workspace.hidden = self._files, self.options.hidden
+            hold.scope = self._scope_of_jobs()
             at_limit = self._max_attempts and hold.grant["attempt"] >= self._max_attempts
             hold.worker_limit = bool(at_limit or self.options.retry_for)
         loss = None

@@ -1,0 +1,136 @@
+"""Confines the calls of a job's `lease.board` to its worker's scope.
+
+The board gives the job a credential that ends with its lease. The worker's own requests, such as renewals, steps and
+late costs, stay under the worker's token.
+"""
+
+import asyncio
+import threading
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Any
+
+from ._errors import Error, LeaseLost, NotDone, UnknownOutcome
+from ._holding import Hold
+from ._records import Object, encode
+from ._request import Request, post
+from ._session import Session, is_unknown_to_node
+
+Patterns = str | Sequence[str]
+
+
+def scope_patterns(scope: Patterns | None) -> list[str] | None:
+    if scope is None:
+        return None
+    patterns: list[Any] = list(scope) if isinstance(scope, list | tuple | set | frozenset) else [scope]
+    if not all(isinstance(pattern, str) for pattern in patterns):
+        raise TypeError(f"scope is a pattern or a list of them, not {scope!r:.60}: write scope='findings/{{group}}/**'")
+    return patterns
+
+
+async def check_scope(session: Session, scope: Object) -> None:
+    """Ask the board whether it would give out such credentials. Otherwise every job of the worker would fail."""
+    try:
+        await session.send(Request("POST", "scope/check", encode(scope), key=""))
+    except Error as error:
+        if not is_unknown_to_node(error.json):
+            raise
+        message = "the node is too old to confine a job to a scope"
+        raise Error.make("not_active", message, "upgrade the nodes first, and the workers last") from None
+
+
+def session_for(hold: Hold, session: Session) -> Session:
+    """Return the session through which the job of a lease makes its own calls."""
+    if hold.scope is None:
+        return session
+    # A forked child has another session of the worker, and so gets another one for the job.
+    return hold.job_sessions.get(session) or hold.job_sessions.setdefault(session, JobSession(session, hold))
+
+
+class JobSession(Session):
+    """Shares the connections of the worker's session, but never sends its token."""
+
+    def __init__(self, worker: Session, hold: Hold) -> None:
+        vars(self).update(vars(worker))
+        self._worker, self._hold = worker, hold
+        self._job_token = ""
+        self._asking = asyncio.Lock()
+        self._free_lanes = []  # The board keeps a job's idempotency keys apart from those of its worker.
+        self.phases_read = {}
+
+    @property
+    def root(self) -> Session:
+        return self._worker
+
+    def credentials(self) -> dict[str, str]:
+        # Without any token, a client's certificate or a cluster with auth off would let the job act as its worker.
+        return {"Authorization": f"Bearer {self._job_token or 'none'}"}
+
+    def reload_token(self) -> None:
+        """No file has the job's token."""
+
+    async def send(self, request: Request) -> Object:
+        hold = self._hold
+        if not self._job_token:
+            await self._ask_for_token()
+        if request.as_agent:  # A job's token opens no loop, so it acts in that of its lease.
+            hold.steps.knows_all = False  # A tool can end the item, so a step must check that the lease holds.
+            request = replace(request, as_agent=False, query=request.query | {"loop": hold.slot_loop})
+        return await super().send(request)
+
+    async def _ask_for_token(self) -> None:
+        async with self._asking:
+            if self._job_token:
+                return
+            hold = self._hold
+            request = post(f"claims/{hold.grant['lease']}/credential", **(hold.scope or {}))
+            try:
+                self._job_token = (await self._worker.send(request))["token"]
+            except UnknownOutcome as error:  # The caller's own request has not been sent.
+                message = f"the job of {hold.name} got no credential: {error.message}"
+                raise NotDone.make("unavailable", message, "nothing was done: check that the cluster is up") from None
+
+    def refusal(self, problem: Object, request: Request) -> Error:
+        if (problem["code"], problem.get("field")) != ("unauthenticated", "lease"):
+            return super().refusal(problem, request)
+        message = f"the attempt at {self._hold.name} has ended, and so has the credential of its job"
+        return self._hold.final_loss() or LeaseLost.make("no_lease", message, "stop the work")
+
+
+# Tools of the outer client
+
+_scoped_workers: Counter[Session] = Counter()
+_counting = threading.Lock()
+
+
+@contextmanager
+def running_scoped(session: Session) -> Iterator[None]:
+    with _counting:
+        _scoped_workers[session] += 1
+    try:
+        yield
+    finally:
+        with _counting:
+            _scoped_workers[session] -= 1
+            if not _scoped_workers[session]:
+                del _scoped_workers[session]
+
+
+def refuse_outer_tool(session: Session, around: Sequence[Hold], is_of_no_job: bool) -> None:
+    """Refuse a tool of a client without a job, if the call may come from the model of a scoped job.
+
+    `around` has the leases that the caller works under. Any thread or task may serve a job without knowing it.
+    """
+    scoped = [hold for hold in around if hold.scope is not None]
+    if not scoped and (is_of_no_job or session not in _scoped_workers):
+        return
+    other_way = "" if scoped else ', or pass lease="" for a tool of no job'
+    error = ValueError(
+        "the tool did not run, because this client would take a model beyond the scope of its job: "
+        f"call it on lease.board, as in lease.board.call_tool(name, arguments){other_way}"
+    )
+    for hold in scoped:
+        hold.unfit_values.append(error)  # Every attempt would meet it, so a job that fails with it is parked.
+    raise error
