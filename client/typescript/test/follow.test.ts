@@ -131,6 +131,24 @@ describe("emit and follow", { concurrency: true, timeout: 120_000 }, () => {
     assert.ok((relay.seen.emit ?? 0) > 1);
   });
 
+  test("a step, a wait and a result go only when the board has the pieces before them", async (t) => {
+    const { board, options } = await freshBoard(node);
+    const passed: string[] = [];
+    const relay = await startRelay(t, node, (route, nth) => {
+      if (route === "emit" && nth % 3) return "refuse";
+      if (["emit", "steps", "wait", "complete"].includes(route)) passed.push(route);
+      return false;
+    });
+    await board.post(KEY, 1);
+    await work(await connect({ ...options, url: relay.url }), async (job) => {
+      await job.step("draft", () => job.emit("a"));
+      job.emit("b");
+      await job.sleep("none", 0);
+      job.emit("c");
+    });
+    assert.match(passed.join(" "), /^emit steps (emit wait )+emit complete$/);
+  });
+
   test("a piece over the limit fails its call and not the result, and texts are joined only up to the limit", async () => {
     const { board } = await freshBoard(node);
     const screen = await followed(board);

@@ -10,7 +10,7 @@ import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import { InMemorySpanExporter, type ReadableSpan, SimpleSpanProcessor, TracerProvider } from "@opentelemetry/sdk-trace";
 import { build } from "esbuild";
 import type { Board, Job } from "raftboard";
-import { execute, freshBoard, startNode, startProgram } from "./nodes.js";
+import { execute, freshBoard, raftboard, startNode, startProgram } from "./nodes.js";
 
 const node = await startNode();
 const exporter = new InMemorySpanExporter();
@@ -156,6 +156,26 @@ describe("traces", { concurrency: true, timeout: 120_000 }, () => {
       "claims/c": REMOTE,
       "claims/d": { traceparent: undefined, tracestate: undefined },
     });
+  });
+
+  test("a program that raftboard work has started passes its item's context on, also to another board", async () => {
+    const [{ board, options }, other] = [await freshBoard(node), await freshBoard(node)];
+    await board.request("POST", "items", { body: { key: "claims/a", value: 1 }, headers: REMOTE });
+    const code = `import { connect } from "${import.meta.resolve("raftboard")}";
+      await (await connect(${JSON.stringify(other.options)})).post("claims/b", 1)`;
+    await raftboard(
+      `--endpoints=${node.grpc}`,
+      `--board=${options.board}`,
+      "work",
+      "claims/*",
+      "--until-empty",
+      "--",
+      process.execPath,
+      "--input-type=module",
+      "-e",
+      code,
+    );
+    assert.deepEqual(await tracesOn(other.board), { "claims/b": REMOTE });
   });
 
   test("a bundle needs nothing, and finds the OpenTelemetry that is bundled with it", async () => {
