@@ -105,6 +105,15 @@ def test_a_job_is_confined_with_auth_off_too(board):
     run_one(board, stays_in_its_group)
 
 
+def test_a_program_may_inherit_a_jobs_token_without_tls(board):
+    board.post("claims/acme/run", None)
+    with board.claim("claims/acme/run") as lease:
+        token = board.request("POST", f"claims/{lease.handle}/credential", {"pattern": JOBS})["token"]
+    raftboard.connect("http://node.invalid:8972", token=token)  # Only a call would connect.
+    with pytest.raises(ValueError, match="unencrypted"):
+        raftboard.connect("http://node.invalid:8972", token="rbt_other")
+
+
 def test_async_jobs_side_by_side_each_have_their_own_credential(owner, login):
     async def job(lease):
         await both.wait()

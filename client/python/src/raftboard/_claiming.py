@@ -565,10 +565,8 @@ class AsAgent:
         shared = session.config.agent or session.config.parent_agent
         agent = _AgentInLoop(self._claim, session._rev)
         for hold in self._holds:
-            if hold.scope is None:
+            if hold.scope is None:  # A scoped job has no inbox, shared files or locks.
                 hold.agent, hold.separate = agent, not shared
-            else:  # Such a job has no inbox, shared files or locks.
-                hold.slot_loop = self._claim._slot_loop
 
     def __exit__(self, *_exception: object) -> None:
         for hold in self._holds:

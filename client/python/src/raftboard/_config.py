@@ -63,6 +63,9 @@ class Access:
         return hint + self.passed_over
 
 
+JOB_TOKEN_PREFIX = "rbt_job00000_"  # As in boardpb.IsJobToken.
+
+
 @dataclass(frozen=True, kw_only=True)
 class Config(Access):
     board: str
@@ -83,8 +86,10 @@ class Config(Access):
             raise ValueError("an agent cannot be its own parent: give the subagent another agent name")
         if not self.timeout > 0:
             raise ValueError("timeout must be a positive number of seconds")
+        # A job's token also confines it on a cluster without TLS, where anybody may call without a token.
+        is_secret = self.token and not self.token.startswith(JOB_TOKEN_PREFIX)
         for url in self.urls:
-            if self.token and url.scheme == "http" and not is_loopback(url.hostname or ""):
+            if is_secret and url.scheme == "http" and not is_loopback(url.hostname or ""):
                 raise ValueError(f"{url.geturl()} would get the token unencrypted: use https")
 
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Self
 
 from ._client import Client
-from ._engine import backoff, now
+from ._engine import Coro, backoff, now
 from ._errors import Error, RateLimited, Unavailable
 from ._http import PROBE_TIME, Stream
 from ._records import Record, decode, encode
@@ -93,20 +93,18 @@ class _Reader:
         """Return once there are events, or the run is over."""
         async with self._turn:
             failures = 0
-            try:
-                while not (self.events or self.is_over):
-                    if not self._stream:
-                        await asyncio.sleep(backoff(failures))
-                        failures += 1
-                        await self._reopen()
-                    elif data := await self._read(self._stream):
-                        self._parse(data)
-                    else:
-                        self.disconnect()
-            except BaseException:
-                # A caller that is cancelled rarely comes back, and its traceback may keep the follower alive.
-                self.disconnect()
-                raise
+            while not (self.events or self.is_over):
+                if not self._stream:
+                    await asyncio.sleep(backoff(failures))
+                    failures += 1
+                    await self._reopen()
+                    continue
+                stream = self._stream
+                data = await self._read(stream)
+                if data and stream is self._stream:  # After `disconnect`, the start of this data is gone.
+                    self._parse(data)
+                else:
+                    self.disconnect()
 
     async def _reopen(self) -> None:
         try:
@@ -167,7 +165,7 @@ class AsyncFollow:
 
     async def __aenter__(self) -> Self:
         if not (self._has_begun or self._reader.is_over):
-            await self._run(self._reader.open())
+            await self._wait(self._reader.open())
             self._has_begun = True
         return self
 
@@ -183,8 +181,16 @@ class AsyncFollow:
         while not reader.events:
             if reader.is_over and not reader.events:  # The engine adds the last event before it says so.
                 raise StopAsyncIteration
-            await self._run(reader.fill())
+            await self._wait(reader.fill())
         return reader.events.popleft()
+
+    async def _wait(self, work: Coro[None]) -> None:
+        try:
+            await self._run(work)
+        except BaseException:
+            # A caller that is cancelled rarely comes back, and its traceback may keep this object alive.
+            self._reader.session.engine.after_errands(self._reader.disconnect)
+            raise
 
     async def aclose(self) -> None:
         """Stop following. The run goes on."""

@@ -165,7 +165,6 @@ class Hold:
         self.attempt_log = AttemptLog(session, grant)
         self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
-        self.slot_loop = ""  # The loop in which a scoped worker holds it.
         self.scope: Object | None = None  # What a scoped worker asks for its job's credential.
         self.job_sessions: dict[Session, Session] = {}  # Those with that credential, by the worker's.
         self.agent: JobAgent | None = None  # While a worker's job runs.

@@ -75,9 +75,9 @@ class JobSession(Session):
         hold = self._hold
         if not self._job_token:
             await self._ask_for_token()
-        if request.as_agent:  # A job's token opens no loop, so it acts in that of its lease.
+        if request.as_agent:  # The token itself tells the board who the agent is.
             hold.steps.knows_all = False  # A tool can end the item, so a step must check that the lease holds.
-            request = replace(request, as_agent=False, query=request.query | {"loop": hold.slot_loop})
+            request = replace(request, as_agent=False)
         return await super().send(request)
 
     async def _ask_for_token(self) -> None:
