@@ -111,7 +111,7 @@ func (c Config) Validate() error {
 	if c.As != "" && !regexp.MustCompile(nameWithRoles).MatchString(c.As) {
 		return fmt.Errorf("client: As %q is no principal name: it must match %s, with an optional :ROLE,ROLE behind it", c.As, principalName)
 	}
-	if c.tokens().given() && c.TLS == nil {
+	if c.tokens().needTLS() && c.TLS == nil {
 		return errors.New("client: a token is sent over TLS alone, and TLS is nil")
 	}
 	if c.Timeout <= 0 || c.NoLeader <= 0 {
@@ -143,6 +143,7 @@ type Client struct {
 
 	usedToken    atomic.Value // a string: that of the newest session
 	knownSecrets joblog.KnownSecrets
+	jobs         scopedJobs
 
 	mu     sync.Mutex
 	closed bool

@@ -54,6 +54,8 @@ type Lease struct {
 
 	outbox atomic.Pointer[outbox] // nil until the job emits
 
+	access atomic.Pointer[jobAccess] // nil until a scoped job asks for its credential
+
 	stepsInPlay atomic.Int64             // the steps that run now, and those that were skipped
 	budgeted    atomic.Pointer[[]string] // the counts that have a budget, once the board was asked
 	hasOutputs  atomic.Bool              // the job has uploaded files for its result

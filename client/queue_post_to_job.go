@@ -45,7 +45,7 @@ func (b *Board) findJob(ctx context.Context) (*steps.PostingJob, *Loop, error) {
 		if item.lease.hasJob.Load() { // outside a worker, each step is given its own context, which tells its posts
 			job.During = counter.During(ctx)
 		}
-		return job, item.lease.loop, nil
+		return job, item.lease.loopVia(b), nil
 	}
 	if ctx.Value(batchKey{}) != nil {
 		return nil, nil, refusePostTo("lease", inBatch, "pass lease.Context() of that item as the context")

@@ -22,6 +22,9 @@ type tokens struct {
 
 func (t tokens) given() bool { return t.text+t.file != "" || t.source != nil }
 
+// needTLS is false for the token of a job, which also confines it on a cluster without TLS. There it opens nothing that is not open to all.
+func (t tokens) needTLS() bool { return t.given() && (t.file != "" || !boardpb.IsJobToken(t.text)) }
+
 // current is the token to use now.
 func (t tokens) current() (string, error) {
 	if t.text+t.file == "" && t.source != nil {
@@ -61,7 +64,7 @@ func (t tokens) GetRequestMetadata(context.Context, ...string) (map[string]strin
 }
 
 // RequireTransportSecurity: whoever reads a token has it.
-func (tokens) RequireTransportSecurity() bool { return true }
+func (t tokens) RequireTransportSecurity() bool { return t.needTLS() }
 
 // replaced tells whether a refusal is about a token that another one has taken the place of since: then
 // it is worth one more try, and else none.

@@ -135,6 +135,9 @@ func use(ctx context.Context, box toolbox, name string, input []byte) (seen *Obs
 			seen.Text = modeltext.Clip(name, seen.Text)
 		}
 	}()
+	if err := box.b.checkToolsInScope(ctx); err != nil {
+		return nil, err
+	}
 	box.tool = name
 	seen, err = box.run(ctx, name, input)
 	refused, is := errors.AsType[*Error](err)

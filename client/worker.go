@@ -66,6 +66,10 @@ type WorkOptions struct {
 	// error for an item that is bad. Panics, lost leases and refused results get no extra tries, and a namespace's max_attempts
 	// stays a hard limit. It is at most a day, and excludes RetryAfter and a MaxAttempts of 1.
 	RetryFor time.Duration
+	// Scope, unless nil, gives each job a credential of its own for [Lease.Board]. That reaches the job's group of Pattern, such as
+	// jobs/acme/** for jobs/*/**, and these keys, such as "findings/{group}/**". Tools then run only on that board.
+	// A scope confines a model's tools, and is no sandbox for the job's own code. It excludes WorkBatch.
+	Scope []string
 
 	Strict bool // has no effect
 }
@@ -165,6 +169,12 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 		}
 	}()
 
+	endScope, err := w.beginScope()
+	if err != nil {
+		release()
+		return err
+	}
+	defer endScope()
 	w.start()
 	w.process = workerProcess(w.opts)
 

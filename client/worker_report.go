@@ -36,7 +36,7 @@ func (c *Client) secrets() joblog.Secrets {
 	// If the token file cannot be read, knownSecrets still remembers the tokens that the file held before.
 	token, _ := tokens{text: c.cfg.Token, file: c.cfg.TokenFile}.current()
 	used, _ := c.usedToken.Load().(string)
-	return c.knownSecrets.Find(os.Environ(), token, used)
+	return c.knownSecrets.Find(os.Environ(), append(c.jobs.secrets(), token, used)...)
 }
 
 // sendReport sends a report in a command of its own. It returns a lasting refusal as a result, and not as an error.

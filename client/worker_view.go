@@ -22,7 +22,7 @@ func (b *Board) forJob(ctx context.Context, q *wirepb.ViewQuery) *wirepb.ViewQue
 	lease, inJob := ctx.Value(viewerKey{}).(*Lease)
 	// With Job or Mine, the caller has already chosen which of its own writes the view shows.
 	callerHasChosen := q.Job != nil || q.Mine
-	if !inJob || lease.loop.b != b || callerHasChosen {
+	if !inJob || lease.loopVia(b).b != b || callerHasChosen {
 		return q
 	}
 	q = proto.CloneOf(q)

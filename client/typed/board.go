@@ -139,5 +139,10 @@ func Dial(cfg client.Config, board string) (*Board, error) {
 // Client is the same board with all its methods.
 func (b *Board) Client() *client.Board { return b.board }
 
-// Close ends the connection.
-func (b *Board) Close() error { return b.conn.Close() }
+// Close ends the connection. It does nothing to a board from [Job.Board].
+func (b *Board) Close() error {
+	if b.conn == nil {
+		return nil
+	}
+	return b.conn.Close()
+}

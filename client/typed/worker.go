@@ -29,6 +29,18 @@ type Job[T any] struct {
 	Dir      string   // has its files until the function returns, with those of prerequisites in needs/KEY; "" if there are none
 
 	Lease *client.Lease // for its log, progress, counts and locks
+
+	outer *Board // the worker's
+}
+
+// Board returns the board for the job's reads, posts and tools. With WorkOptions.Scope, it reaches only the job's group and those
+// keys, until the attempt ends. Otherwise it reaches what the worker's board does.
+func (j *Job[T]) Board(ctx context.Context) (*Board, error) {
+	own, err := j.Lease.Board(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &Board{board: own, quietWait: j.outer.quietWait, warned: j.outer.warned}, nil
 }
 
 // Work runs fn for each item of a pattern, and stores what it returns as the item's result. An error fails the attempt.
@@ -71,7 +83,7 @@ func isOutage(err error) bool {
 
 func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
 	job := &Job[In]{Key: lease.Key(), Attempt: int(lease.Attempt()), Note: lease.Retried().GetNote(),
-		Warnings: marktext.InputWarnings(lease.InputNotes()), Lease: lease}
+		Warnings: marktext.InputWarnings(lease.InputNotes()), Lease: lease, outer: b}
 	for _, need := range lease.Needs() {
 		job.Needs = append(job.Needs, need.Key)
 	}

@@ -102,7 +102,8 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	if err := rem.g.nameOnlyOwnNode(&cfg); err != nil {
 		return client.Config{}, err
 	}
-	if (cfg.Token != "" || cfg.TokenFile != "") && cfg.TLS == nil {
+	needsTLS := cfg.TokenFile != "" || cfg.Token != "" && !boardpb.IsJobToken(cfg.Token)
+	if needsTLS && cfg.TLS == nil {
 		return client.Config{}, exitcode.Usagef("a token needs TLS, so give --cacert FILE, or leave the token out for raftboard dev; "+
 			"for a proxy with a public certificate, give --server-name NAME",
 			"a token is sent over TLS alone, and --cacert is not set; the token comes from %s", rem.g.sourceOf(rem.g.credentialFlag()))

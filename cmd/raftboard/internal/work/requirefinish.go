@@ -30,8 +30,8 @@ func isAgentHost(path string) bool {
 }
 
 // promptFor is what an agent reads instead of the bare item.
-func promptFor(ctx context.Context, held *client.Lease, input []byte, instruction string) []byte {
-	return []byte(toolset.ItemPrompt(ctx, held.Loop().Board(), lease.Grant{Handle: handleOf(held), Input: input, Attempt: held.Attempt(),
+func promptFor(ctx context.Context, b *client.Board, held *client.Lease, input []byte, instruction string) []byte {
+	return []byte(toolset.ItemPrompt(ctx, b, lease.Grant{Handle: handleOf(held), Input: input, Attempt: held.Attempt(),
 		Result: &boardpb.Result{Retried: held.Retried(), Needs: held.Needs(), Previous: held.Previous(), InputNotes: held.InputNotes()}}, instruction))
 }
 

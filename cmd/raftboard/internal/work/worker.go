@@ -80,6 +80,10 @@ step. After a conflict or a failed check, the next attempt goes on with that wor
 conflicting files in RAFTBOARD_CONFLICTS. Work that does not land is saved; "raftboard why" says where.
 One item is checked at a time, unless you allow more with --parallel-checks.
 
+With --scope, CMD gets a token of its own, which ends with its lease. It reaches the item's group,
+such as jobs/acme/** for 'jobs/*/**', and the patterns of --scope. That confines a model's tools, but
+is no sandbox: CMD can still read the worker's files.
+
 With --batch N, CMD runs once for up to N items. It reads a line of JSON for each, with "key", "value"
 and "attempt", and prints {"key":…,"result":…} or {"key":…,"error":"…"} for each, in any order. An
 error may add "park":true, "retry_after":"30s" or "pause_worker":"30s". Any answer may add what its
@@ -107,7 +111,8 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_INPUT_WARNINGS               a line for each problem with the job's inputs
   RAFTBOARD_NOTE                         the note of whoever retried the item
   RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back
-  RAFTBOARD_EARLIER_INPUT                the reference of that result's input, if it was edited`,
+  RAFTBOARD_EARLIER_INPUT                the reference of that result's input, if it was edited
+  TRACEPARENT, TRACESTATE                the trace context of whoever posted the item, if any`,
 		Example: `raftboard post claims/greet hello --text
 raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z
 raftboard post claims/echo hello --text
@@ -132,6 +137,9 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return err
 			}
 			if err := checkGitFlags(c.Flags(), git); err != nil {
+				return err
+			}
+			if err := checkScopeFlags(c.Flags()); err != nil {
 				return err
 			}
 			if c.Flags().Changed("batch") {
@@ -216,6 +224,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().BoolVar(&runner.Prompt, "prompt", false,
 		"with --require-finish, put a prompt with the item on stdin (default: if CMD is claude, codex, gemini or opencode)")
 	c.Flags().StringVar(&runner.Instruction, "instruction", "", "with --require-finish, put this `text` into each item's prompt; it implies --prompt")
+	declareScope(c.Flags(), &opts.Scope)
 	declareGitFlags(c.Flags(), &git)
 	return c
 }

@@ -32,6 +32,7 @@ type workRun struct {
 	display     *workDisplay
 	timeLimit   time.Duration
 	loopPerItem bool
+	isScoped    bool
 	noDirs      sync.Once       // warns that the directories for files cannot be made
 	lackedRoom  sync.Map        // with --until-empty, the keys of the items that were postponed for lack of room
 	claiming    context.Context // ends at the first Ctrl-C or SIGTERM
@@ -72,7 +73,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.Loop.TTL, opts.Loop.Label = min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), "work"
 
 	w := &workRun{app: a, runner: runner, output: output, command: fmt.Sprintf("%q", runner.Argv), display: display, timeLimit: opts.TimeLimit, retryFor: opts.RetryFor,
-		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted, line: line, argvFor: line.filler(runner.Argv[0])}
+		loopPerItem: opts.LoopPerItem, isScoped: opts.Scope != nil, claiming: ctx, aborted: aborted, line: line, argvFor: line.filler(runner.Argv[0])}
 	opts.OnItem = func(at client.Attempt) {
 		display.attempt(at)
 		w.lateDirs.attemptEnded(at)
@@ -197,6 +198,11 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	}
 	defer cleanUp()
 	env = append(env, slotEnv(lease), hiddenEnv(w.runner.Hidden))
+	if w.isScoped {
+		if env, err = confine(ctx, lease, env); err != nil {
+			return done, err
+		}
+	}
 	log := w.logOf(lease, w.display.outputOf(lease, "["+lease.Key()+"] "))
 	if w.branch != nil {
 		return done, w.landItem(ctx, files, argv, input, env, log)
@@ -232,7 +238,11 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 		defer stopLimit()
 	}
 	if w.runner.Prompt {
-		input = append(promptFor(ctx, lease, input, w.runner.Instruction), w.retryRules()+place.Rules+files.prompt()...)
+		b, err := lease.Board(ctx) // the prompt quotes the results of prerequisites, which a scope may withhold
+		if err != nil {
+			return client.Done{}, err
+		}
+		input = append(promptFor(ctx, b, lease, input, w.runner.Instruction), w.retryRules()+place.Rules+files.prompt()...)
 	} else if w.line.command.Placeholder != "" {
 		// With -I, standard input is empty, as under xargs. Otherwise ffmpeg would take the input for pressed keys, and an
 		// agent would read it twice.

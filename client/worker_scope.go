@@ -1,0 +1,211 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"raftboard/client/profile"
+	boardpb "raftboard/fsm/pb"
+)
+
+// A worker with WorkOptions.Scope gives each job a credential that ends with its lease. The job's board is a client of its own,
+// because the nodes know the caller of a connection by its certificate, and that of a session by its token.
+
+// jobAccess is the credential of one attempt, and the board that uses it.
+type jobAccess struct {
+	asking turn
+	token  string               // guarded by asking
+	loop   atomic.Pointer[Loop] // the lease's loop, attached through the job's board; set by who has the turn
+}
+
+func (l *Lease) isScoped() bool { return l.loop.worker != nil && l.loop.worker.opts.Scope != nil }
+
+func (l *Lease) jobAccess() *jobAccess {
+	if l.access.Load() == nil {
+		l.access.CompareAndSwap(nil, &jobAccess{asking: newTurn()})
+	}
+	return l.access.Load()
+}
+
+// Board returns the board for the job's reads, posts and tools. Under [WorkOptions].Scope it has the job's own credential, and works
+// until the lease ends. The first call of an attempt then takes a commit, and waits through an outage. Otherwise it is the lease's board.
+func (l *Lease) Board(ctx context.Context) (*Board, error) {
+	if !l.isScoped() {
+		return l.loop.b, nil
+	}
+	token, err := l.Token(ctx)
+	if err != nil {
+		return nil, err
+	}
+	access := l.jobAccess()
+	if loop := access.loop.Load(); loop != nil {
+		return loop.b, nil
+	}
+	c, err := l.loop.c.dialJob(l.Context(), token)
+	if err != nil {
+		return nil, err
+	}
+	b := c.Board(l.loop.b.name)
+	b.learned(l.loop.b.Incarnation(), l.loop.b.Rev())
+	// If another call was first, this client stays unused, and so never connects.
+	access.loop.CompareAndSwap(nil, b.AttachLoop(l.loop.id))
+	return access.loop.Load().b, nil
+}
+
+// Token returns the token of [Lease.Board], for an MCP client or another process of the job. It needs [WorkOptions].Scope.
+func (l *Lease) Token(ctx context.Context) (string, error) {
+	if !l.isScoped() {
+		return "", refuseScope("only the job of a worker with a scope has a token of its own", "set WorkOptions.Scope")
+	}
+	access, w := l.jobAccess(), l.loop.worker
+	select {
+	case access.asking <- struct{}{}:
+		defer access.asking.give()
+	case <-ctx.Done():
+		return "", context.Cause(ctx)
+	}
+	if access.token != "" {
+		return access.token, nil
+	}
+	err := w.outlastOutage(ctx, func(ctx context.Context) error {
+		made, err := l.Credential(ctx, w.opts.Pattern, w.opts.Scope...)
+		access.token = made.Token
+		return err
+	})
+	if err != nil {
+		return "", fmt.Errorf("the job got no credential: %w", err)
+	}
+	l.loop.c.jobs.keepSecret(l.Context(), access.token)
+	return access.token, nil
+}
+
+// scopedJobs is what a client knows of its workers that have a scope.
+type scopedJobs struct {
+	workers atomic.Int32 // how many run
+
+	mu     sync.Mutex
+	tokens []string // of the running jobs
+}
+
+// keepSecret has a token masked in logs and reasons until ctx ends.
+func (s *scopedJobs) keepSecret(ctx context.Context, token string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.tokens = append(s.tokens, token)
+	context.AfterFunc(ctx, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.tokens = slices.DeleteFunc(s.tokens, func(other string) bool { return other == token })
+	})
+}
+
+func (s *scopedJobs) secrets() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.tokens)
+}
+
+// dialJob returns a client that has a job's token and nothing of c's own identity. It closes when ctx ends, or with c.
+func (c *Client) dialJob(ctx context.Context, token string) (*Client, error) {
+	cfg := Config{Endpoints: c.cfg.Endpoints, FindNodes: c.knownNodes, Token: token, Name: c.cfg.Name, Dialer: c.cfg.Dialer,
+		Timeout: c.cfg.Timeout, NoLeader: c.cfg.NoLeader, Tracer: c.cfg.Tracer}
+	// Begin with the node that c uses, so that each job need not find out again which ones are down.
+	if ep, _ := c.routes.pick(atLeader); slices.Contains(cfg.Endpoints, ep.addr) {
+		cfg.Endpoints = profile.Behind([]string{ep.addr}, cfg.Endpoints)
+	}
+	if c.cfg.TLS != nil {
+		cfg.TLS = func() (*tls.Config, error) {
+			secure, err := c.cfg.TLS()
+			if secure != nil {
+				secure = secure.Clone()
+				// A resumed session would bring back the certificate with which it began.
+				secure.Certificates, secure.GetClientCertificate, secure.ClientSessionCache = nil, nil, nil
+			}
+			return secure, err
+		}
+	}
+	job := newClient(cfg)
+	if err := job.open(); err != nil {
+		job.cancel()
+		return nil, err
+	}
+	if !c.start(func() {
+		select {
+		case <-ctx.Done():
+		case <-c.ctx.Done():
+		}
+		_ = job.Close() // it fails only for a connection that is closed already
+	}) {
+		return nil, errors.Join(ErrClosed, job.Close())
+	}
+	return job, nil
+}
+
+// loopVia returns the lease's loop for the calls that a job makes through b. If b is the job's own board, they keep its credential.
+func (l *Lease) loopVia(b *Board) *Loop {
+	if access := l.access.Load(); access != nil {
+		if loop := access.loop.Load(); loop != nil && loop.c == b.c {
+			return loop
+		}
+	}
+	return l.loop
+}
+
+// beginScope has the board check a worker's scope before the first claim. If it returns no error, call end when the worker stops.
+func (w *worker) beginScope() (end func(), _ error) {
+	if w.opts.Scope == nil {
+		return func() {}, nil
+	}
+	if w.batch != nil {
+		return nil, refuseScope("a batch may have items of several groups, so it cannot have a scope", "use Work, or leave out Scope")
+	}
+	w.opts.Scope = slices.Clone(w.opts.Scope)
+	err := w.outlastOutage(w.claiming, func(ctx context.Context) error { return w.b.CheckScope(ctx, w.opts.Pattern, w.opts.Scope...) })
+	if err != nil && w.claiming.Err() == nil {
+		return nil, err
+	}
+	w.b.c.jobs.workers.Add(1)
+	return func() { w.b.c.jobs.workers.Add(-1) }, nil
+}
+
+// outlastOutage repeats a call until ctx ends, as long as it fails for a reason that passes.
+func (w *worker) outlastOutage(ctx context.Context, call func(context.Context) error) error {
+	for n := 0; ; n++ {
+		err := call(ctx)
+		if _, leaseIsOver := overBy(err); leaseIsOver || !survivable(err) || ctx.Err() != nil {
+			return err
+		}
+		w.report(err)
+		if w.b.c.rest(ctx, backoff(n, 100*time.Millisecond, 5*time.Second)) != nil {
+			return err
+		}
+	}
+}
+
+// checkToolsInScope refuses the tools of b where they would let a model out of its job's scope. While a scoped worker runs on
+// b's client, a call without a job's context may well come from one of its jobs, so that is refused too.
+func (b *Board) checkToolsInScope(ctx context.Context) error {
+	item, _ := ctx.Value(jobKey{}).(underItem)
+	switch lease := item.lease; {
+	case lease != nil && lease.isScoped() && lease.loopVia(b) == lease.loop:
+		return refuseScope("the job has a scope, which this board's tools would not keep to", "use the tools of the board that Lease.Board returns")
+	case lease == nil && b.c.hasScopedWorker():
+		return refuseScope("a worker with a scope uses this client, whose tools would not keep to that scope",
+			"in a job, use the tools of the board that Lease.Board returns; elsewhere, use a second client")
+	}
+	return nil
+}
+
+func (c *Client) hasScopedWorker() bool {
+	return c.jobs.workers.Load() > 0 || c.parent != nil && c.parent.hasScopedWorker()
+}
+
+func refuseScope(message, hint string) error {
+	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "scope", Message: message, Hint: hint}}
+}
