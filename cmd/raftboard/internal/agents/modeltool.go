@@ -10,6 +10,7 @@ import (
 	"raftboard/client/modeltext"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
 	"raftboard/gateway/toolset"
 )
@@ -24,6 +25,13 @@ func (a *app) useTool(ctx context.Context, b *client.Board, name string, input [
 	inWorkersLoop := err == nil && item.Loop == a.g.Loop
 	if inWorkersLoop && (cli.Getenv("RAFTBOARD_REQUIRE_FINISH") == "true" || completesWithFiles(item, name, input)) {
 		agent.Item, agent.Outputs = &item, new(outputs).upload
+	}
+	if boardpb.IsJobToken(a.g.Token) {
+		about, _, err := b.Describe(ctx, client.ReadOptions{})
+		if err != nil {
+			return nil, err
+		}
+		agent.Confine(about.Job)
 	}
 	return agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) { return a.runTool(ctx, agent, name, input) })
 }
