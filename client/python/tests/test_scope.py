@@ -2,6 +2,8 @@
 
 import asyncio
 import secrets
+import subprocess
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -112,6 +114,27 @@ def test_a_program_may_inherit_a_jobs_token_without_tls(board):
     raftboard.connect("http://node.invalid:8972", token=token)  # Only a call would connect.
     with pytest.raises(ValueError, match="unencrypted"):
         raftboard.connect("http://node.invalid:8972", token="rbt_other")
+
+
+ADOPTING = """
+import raftboard
+with raftboard.connect() as board, board.adopt() as lease:
+    lease.step("plan", lease.emit, "planning")
+    lease.add(usd=0.5)
+    lease.complete([lease.input, board.call_tool("bb_search", {"query": "merger"})])
+"""
+
+
+def test_a_program_under_the_command_line_adopts_its_scoped_lease(board, binary, node, options, python_environment):
+    for group in "acme", "rival":
+        board.append(f"findings/{group}/notes", f"the merger of {group}")
+    board.post("claims/acme/run", "the input")
+    flags = f"--endpoints={node.grpc[0]}", f"-b={options['board']}", "--timeout=1m", "--max-attempts=1", "--until-empty"
+    command = [binary, "work", "claims/*/run", f"--scope={SCOPE}", *flags, "--", sys.executable, "-c", ADOPTING]
+    subprocess.run(command, env=python_environment | {"RAFTBOARD_URL": options["url"]}, check=True, timeout=120)
+    given, found = board.result("claims/acme/run")
+    assert (given, board.sums("claims/acme/*")) == ("the input", {"usd": 0.5})
+    assert "of acme" in found and "rival" not in found
 
 
 def test_async_jobs_side_by_side_each_have_their_own_credential(owner, login):
