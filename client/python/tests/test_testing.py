@@ -6,6 +6,7 @@ import subprocess
 import sys
 import threading
 import traceback
+from dataclasses import dataclass
 
 import pytest
 from cluster import ROOT
@@ -169,6 +170,25 @@ def test_an_item_that_no_worker_takes_ends_the_call_with_its_reason(board, monke
     board.add_worker("jobs", rest)
     with pytest.raises(TimeoutError, match=r"jobs/\w+ is ready"):
         board.post_and_wait("jobs", 1)
+
+
+@dataclass
+class Ask:
+    topic: str
+
+
+def test_a_worker_gets_its_options_for_input_and_scope(board):
+    def job(lease):
+        lease.board.append(f"findings/{lease.input.topic}/note", "found")
+        return lease.input.topic
+
+    board.append("findings/other/note", "secret")
+    board.add_worker("jobs/*/**", job, input=Ask, scope="findings/{group}/**")
+    assert board.post_and_wait("jobs/acme", {"topic": "acme"}) == "acme"
+    with pytest.raises(JobFailed, match="does not fit Ask"):
+        board.post_and_wait("jobs/acme", {"subject": "acme"})
+    with pytest.raises(raftboard.Forbidden):
+        board.post_and_wait("jobs/acme", {"topic": "other"})
 
 
 async def nap(lease):
