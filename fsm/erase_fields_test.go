@@ -45,6 +45,7 @@ var textFates = map[fate]map[protoreflect.Name]string{
 		"Previous":     "reason",
 		"Retried":      "note",
 		"ReviewNote":   "note",
+		"StoredPiece":  "data",
 	},
 	goesWithRecord: {
 		"AuditRecord":   "keys_modified reason",
@@ -152,6 +153,7 @@ var textFates = map[fate]map[protoreflect.Name]string{
 		"StallNotices":     "causes",
 		"Steered":          "id told from",
 		"StoredFile":       "owner upload boards awaited_by",
+		"StoredPiece":      "key step",
 		"Tally":            "outdated_keys",
 		"Trigger":          "name on post author from_key",
 		"UnlistedAttempt":  "owner",
@@ -167,7 +169,7 @@ var textFates = map[fate]map[protoreflect.Name]string{
 // tablesWithText are the kinds of snapshot record that hold a field which an erasure must deal with. A new table may reuse a
 // message that textFates has already, and its records need code of their own all the same.
 const tablesWithText = `attempt_log audit awaited entry event file file_change firing follow_up fork_source invalidation item_review job
-	job_step kept lease past_phase phase phase_conflict phase_data phase_state posted restore_part spared stored_file upload wait`
+	job_step kept lease past_phase phase phase_conflict phase_data phase_state piece posted restore_part spared stored_file upload wait`
 
 func nameOfField(d protoreflect.FieldDescriptor) string {
 	return string(d.ContainingMessage().Name()) + "." + string(d.Name())

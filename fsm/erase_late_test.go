@@ -24,6 +24,7 @@ var lateCommands = []struct {
 	{text: `fail {LEASE reason: "marker" failed_wait: "marker"}`},
 	{text: `release {LEASE reason: "marker"}`},
 	{text: `store_steps {LEASE steps {name: "marker" value: "\"marker\""} steps {name: "b"} repeated: "marker"}`},
+	{text: `emit {LEASE pieces {step: "marker" value: "\"marker\""} pieces {step: "marker" resets: true}}`},
 	{text: `wait_for {LEASE name: "marker" sleep: true timeout_ms: 5}`},
 	{text: `repeat_children {LEASE items: "claims/c" step: "marker"}`},
 	{text: `review {LEASE step: REVIEW_STEP_BEGIN note: "\"marker\"" carried_files {name: "marker" sha256: "HASH"}}`},
@@ -37,7 +38,7 @@ var lateCommands = []struct {
 	{text: `txn {ops {file_create {path: "/shared_memory/a" text: "marker"}} ops {file_str_replace {path: "/shared_memory/a" old_str: "mark" new_str: "marker"}}
 		ops {file_str_replace {path: "/shared_memory/old" old_str: "old" new_str: "marker"}} ops {append {key: "facts/a" value: "\"marker\""}} ops {complete {LEASE}}}`},
 	{text: `work_batch {steps {store_steps {LEASE steps {name: "s" value: "\"marker\""}}} steps {complete {LEASE result: "\"marker\""}}
-		steps {fail {LEASE reason: "marker"}} steps {release {LEASE reason: "marker"}}}`},
+		steps {emit {LEASE pieces {value: "\"marker\""}}} steps {fail {LEASE reason: "marker"}} steps {release {LEASE reason: "marker"}}}`},
 	{text: `append {key: "results/w1/a" value: "\"marker\"" for_claim {LEASE}}`, survives: true},
 	{text: `review {LEASE note: "\"marker\""}`, survives: true},
 	{text: `report {attempts {LEASE output {data: "marker"} progress: "marker" counts {name: "usd" value: 1}}}`, survives: true},

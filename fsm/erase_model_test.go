@@ -40,7 +40,7 @@ func TestErasuresLeaveNoMarkerUnderRandomOperations(t *testing.T) {
 	for _, seed := range walkSeeds(t, *eraseWalks) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkErasures(t, seed, seen) })
 	}
-	cases := []string{"refused", "stopped", "results", "several steps", "late child", "fenced", "compared", "KIND_UNMET", "KIND_JOB_STEPS"}
+	cases := []string{"refused", "stopped", "results", "several steps", "late child", "fenced", "compared", "KIND_UNMET", "KIND_JOB_STEPS", "KIND_PIECES"}
 	for name, how := range declaredFates(t) {
 		if how == goesWithKey || how == isBlanked {
 			cases = append(cases, name)
@@ -199,7 +199,7 @@ func (w *eraseWalk) work() {
 	}
 	key, lease := l.Key, fmt.Sprintf("key: %q generation: %d", l.Key, l.Generation)
 	result := w.oneOf("results/w1/all", "results/w1/"+strings.ReplaceAll(key, "/", "-"))
-	switch w.dice.IntN(14) {
+	switch w.dice.IntN(15) {
 	case 0, 1:
 		w.postChild(&boardpb.LeaseRef{Key: key, Generation: l.Generation})
 	case 2, 3:
@@ -219,6 +219,12 @@ func (w *eraseWalk) work() {
 		w.send("op %s key: %q value: %s for_claim {%s}}", w.oneOf("set {overwrite: true", "append {"), result, w.json(key, result), lease)
 	case 9:
 		w.send("op fail {%s reason: %q %s}", lease, w.marker(key), w.oneOf("", "park: true"))
+	case 10:
+		var pieces strings.Builder
+		for i := range 1 + 19*w.dice.IntN(2) {
+			fmt.Fprintf(&pieces, `pieces {step: "s%d" value: %s} `, i, w.json(key))
+		}
+		w.send("op emit {%s %s}", lease, pieces.String())
 	default:
 		w.complete(key, lease, w.oneOf("", result))
 	}

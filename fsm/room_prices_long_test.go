@@ -164,6 +164,16 @@ func loadsOfJobs() map[string]func(r budgetRig) {
 				}
 			}
 		},
+		"pieces": func(r budgetRig) {
+			r.mustPost(20, 8)
+			loop := r.must(`loop_open {}`).Loop
+			for range 20 {
+				key := r.must(`loop: %q claim_next {pattern: "claims/**"}`, loop).Key
+				for i := range n / 20 {
+					r.must(`loop: %q emit {key: %q generation: 1 pieces {step: "%d" value: "1"} pieces {value: %q}}`, loop, key, i, distinctText(r, 700))
+				}
+			}
+		},
 		"large findings": func(r budgetRig) {
 			for range n {
 				r.must(`append {key: "facts/a" value: %q}`, distinctText(r, large))

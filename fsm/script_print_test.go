@@ -71,6 +71,8 @@ func (s *script) value(d protoreflect.FieldDescriptor, v protoreflect.Value) str
 		prefix := map[string]string{"Code": "CODE_", "Outcome": "OUTCOME_", "EndedBy": "ENDED_BY_", "LeaseState": "LEASE_STATE_",
 			"LoopState": "LOOP_STATE_", "Mode": "MODE_", "Kind": "KIND_"}[string(d.Enum().Name())]
 		return strings.ToLower(strings.TrimPrefix(enum, prefix))
+	case d.FullName() == "raftboard.board.v1.StoredPiece.data":
+		return fmt.Sprintf("%q", v.Bytes())
 	case d.Kind() == protoreflect.BytesKind:
 		return clipped(string(v.Bytes()))
 	case strings.HasSuffix(name, "_t_ms"), name == "t_ms", name == "grace_until_ms":

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -15,34 +16,39 @@ import (
 // A moment is a point in the life of a board. States come at the start of their rev, with a pos of 0.
 type moment struct{ rev, pos uint64 }
 
-// A place orders the events of a run.
+// A place orders the events of a run, by its fields in turn.
 type place struct {
-	// shown is when the event became a part of the run. That is later than made only for an item that a job has taken over.
-	shown, made moment
-	item        uint64 // for a state, its item's place in the order of posting, because one commit may change many items
+	shown  moment // when the event became a part of the run
+	series uint64 // orders the past of an item that has joined the run, and is 0 for all else; see members.go
+	made   moment
+	item   uint64 // for a state, its item's place in the order of posting, because one commit may change many items
 }
 
+// constant: the place of an event that comes first, and moves no mark.
+var outOfOrder place
+
 func (p place) before(o place) bool {
-	return slices.Compare([]uint64{p.shown.rev, p.shown.pos, p.made.rev, p.made.pos, p.item},
-		[]uint64{o.shown.rev, o.shown.pos, o.made.rev, o.made.pos, o.item}) < 0
+	return slices.Compare([]uint64{p.shown.rev, p.shown.pos, p.series, p.made.rev, p.made.pos, p.item},
+		[]uint64{o.shown.rev, o.shown.pos, o.series, o.made.rev, o.made.pos, o.item}) < 0
 }
 
 // A cursor says what a reader has got. States and output have a mark each, because states may have to wait while output goes on.
 type cursor struct {
-	run string // see tagOf
-
-	state           place  // of the last state, whose made.pos is 0
-	shownPos, atPos uint64 // shown.pos and made.pos of the last piece, gap, reset or progress
+	run    string // see tagOf
+	state  place  // of the last state, whose made.pos is 0
+	output place  // of the last piece, gap, reset or progress, without its revs
+	status uint64 // the last ItemStatus of the followed item; see addWakening
 }
 
-func (c *cursor) numbers() [6]*uint64 {
-	return [...]*uint64{&c.state.shown.rev, &c.state.shown.pos, &c.state.made.rev, &c.state.item, &c.shownPos, &c.atPos}
+func (c *cursor) numbers() [9]*uint64 {
+	return [...]*uint64{&c.state.shown.rev, &c.state.shown.pos, &c.state.series, &c.state.made.rev, &c.state.item,
+		&c.output.shown.pos, &c.output.series, &c.output.made.pos, &c.status}
 }
 
 const (
 	tagBytes      = 6
 	cursorBase    = 36
-	exampleCursor = "9f2c41d07b3e.1k.0.1k.c.2f.2f"
+	exampleCursor = "9f2c41d07b3e.1k.0.0.1k.c.2f.0.2f.2"
 )
 
 // tagOf tells a run from those of other keys, and from those of earlier items and boards of the same name.
@@ -87,27 +93,29 @@ func badCursor(what string) *boardpb.Result {
 
 func (c cursor) hasState(p place) bool { return !c.state.before(p) }
 
-// outputAfter is the pos up to which the reader has the output of an item that has joined the run at a pos, or at 0.
-func (c cursor) outputAfter(joinedPos uint64) uint64 {
-	switch {
-	case c.shownPos < joinedPos:
+// outputAfter is the pos up to which the reader has a series of an item's output.
+func (c cursor) outputAfter(m *member, series uint64) uint64 {
+	switch cmp.Or(cmp.Compare(c.output.shown.pos, m.joined.pos), cmp.Compare(c.output.series, series)) {
+	case -1:
 		return 0
-	case c.shownPos == joinedPos:
-		return c.atPos
+	case 0:
+		return c.output.made.pos
 	}
-	return c.shownPos
+	return c.output.shown.pos
 }
 
 // pass moves the cursor behind an event.
 func (c *cursor) pass(p place) {
-	if isState := p.made.pos == 0; isState {
+	switch isState := p.made.pos == 0; {
+	case p == outOfOrder:
+	case isState:
 		c.state = p
-	} else {
-		c.shownPos, c.atPos = p.shown.pos, p.made.pos
+	default:
+		c.output = p
 	}
 }
 
 // isAheadOf tells whether the cursor is behind events that a board does not have.
 func (c cursor) isAheadOf(b *state.Board) bool {
-	return c.state.shown.rev > b.Rev() || max(c.shownPos, c.atPos, c.state.shown.pos) >= b.NextPos()
+	return c.state.shown.rev > b.Rev() || max(c.output.shown.pos, c.output.made.pos, c.state.shown.pos) >= b.NextPos()
 }

@@ -12,30 +12,13 @@ import (
 
 // This file derives the events of one item.
 
-// A member is an item of a run.
-type member struct {
-	l      *boardpb.Lease
-	joined moment // when it or an ancestor was taken over with a past; zero if all its events have come within the run
-}
-
-func (m member) placeOf(made moment) place {
-	p := place{shown: made, made: made}
-	if made.pos == 0 {
-		p.item = m.l.PostedPos
+func (r *Run) add(m *member) {
+	if isUpToDate := r.addStates(m); isUpToDate && m.l == r.root {
+		r.addWakening()
 	}
-	if (place{shown: made}).before(place{shown: m.joined}) {
-		p.shown = m.joined
-	}
-	return p
-}
-
-func (r *Run) add(m member) {
-	r.members++
-	r.addStates(m)
-	after := r.at.outputAfter(m.joined.pos)
-	r.addProgress(m, after)
+	r.addProgress(m)
 	r.b.PieceHeads(m.l, func(head *boardpb.StoredPiece) {
-		if head.Pos > after {
+		if after := r.at.outputAfter(m, head.FirstPos); head.Pos > after {
 			r.addPieces(m, head, after)
 		}
 	})
@@ -46,11 +29,13 @@ func isEnding(status boardpb.ItemStatus) bool {
 		status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED
 }
 
-// addStates adds each change of an item's status. An ending from which the item has come back is a state like any other.
-func (r *Run) addStates(m member) {
-	if r.at.hasState(m.placeOf(moment{rev: m.l.Rev})) {
-		return
+// addStates adds each change of an item's status. An ending from which the item has come back is a state like any other. It
+// tells whether the reader has them all already.
+func (r *Run) addStates(m *member) (isUpToDate bool) {
+	if r.at.hasState(m.placeOfState(m.l.Rev, isEnding(m.l.Status()))) {
+		return true
 	}
+	isUpToDate = true
 	var changes []*boardpb.Lease
 	for _, l := range r.b.LeaseHistory(m.l.Key) {
 		isOfItem := l.Posted && l.PostedPos == m.l.PostedPos
@@ -59,10 +44,12 @@ func (r *Run) addStates(m member) {
 		}
 	}
 	for i, l := range changes {
-		at, isEnd := m.placeOf(moment{rev: l.Rev}), i == len(changes)-1 && isEnding(l.Status())
+		isEnd := i == len(changes)-1 && isEnding(l.Status())
+		at := m.placeOfState(l.Rev, isEnd)
 		// A follow-up changes items without taking a rev. So more states may yet come at the newest rev, behind the reader's back.
 		mayBeOvertaken := r.b.Unsettled() && at.shown.rev == r.b.Rev()
-		if r.at.hasState(at) || mayBeOvertaken || isEnd && m.l == r.root {
+		isUpToDate = r.at.hasState(at)
+		if isUpToDate || mayBeOvertaken || isEnd && m.l == r.root {
 			continue
 		}
 		r.next = append(r.next, &source{place: at, event: func() *wirepb.FollowEvent {
@@ -70,6 +57,18 @@ func (r *Run) addStates(m member) {
 				return r.endOf(m.l)
 			}
 			return &wirepb.FollowEvent{Kind: wirepb.FollowEvent_KIND_STATE, Key: l.Key, State: l.Status()}
+		}})
+	}
+	return isUpToDate
+}
+
+// addWakening tells that the wait or the delay of the followed item is over. Such a change overwrites the item's last state and
+// takes no rev, so only the status in the cursor shows it. A cursor has no room for those of children, whose readers learn of it
+// from the next state.
+func (r *Run) addWakening() {
+	if status := r.root.Status(); uint64(status) != r.at.status && !isEnding(status) {
+		r.next = append(r.next, &source{place: outOfOrder, event: func() *wirepb.FollowEvent {
+			return &wirepb.FollowEvent{Kind: wirepb.FollowEvent_KIND_STATE, Key: r.root.Key, State: status}
 		}})
 	}
 }
@@ -101,29 +100,30 @@ func (r *Run) endOf(l *boardpb.Lease) *wirepb.FollowEvent {
 }
 
 // addProgress adds the newest progress of the newest attempt, unless that came after the item's end.
-func (r *Run) addProgress(m member, after uint64) {
+func (r *Run) addProgress(m *member) {
 	log := r.b.AttemptLog(m.l.Key, m.l.Generation)
+	after := r.at.outputAfter(m, log.GetProgressPos())
 	isLate := isEnding(m.l.Status()) && log.GetProgressRev() >= m.l.Rev
 	if log.GetProgressPos() <= max(after, m.l.PostedPos) || isLate || !r.reader.MayReadLog(m.l, log) {
 		return
 	}
-	r.next = append(r.next, &source{place: m.placeOf(moment{log.ProgressRev, log.ProgressPos}), event: func() *wirepb.FollowEvent {
+	r.next = append(r.next, &source{place: m.placeOf(moment{log.ProgressRev, log.ProgressPos}, log.ProgressPos), event: func() *wirepb.FollowEvent {
 		return &wirepb.FollowEvent{Kind: wirepb.FollowEvent_KIND_PROGRESS, Key: m.l.Key, Progress: log.Progress}
 	}})
 }
 
 // addPieces adds the pieces and gaps of one step, and before them its last reset if the reader may have anything to drop.
-func (r *Run) addPieces(m member, head *boardpb.StoredPiece, after uint64) {
+func (r *Run) addPieces(m *member, head *boardpb.StoredPiece, after uint64) {
 	// A reader gets the past of an item again if another job takes that item over, so even a step that was never reset may need one.
-	if head.ResetPos > after && r.at.shownPos > head.FirstPos {
-		r.next = append(r.next, &source{place: m.placeOf(moment{head.ResetRev, head.ResetPos}), event: func() *wirepb.FollowEvent {
+	if head.ResetPos > after && r.at.output.shown.pos > head.FirstPos {
+		r.next = append(r.next, &source{place: m.placeOf(moment{head.ResetRev, head.ResetPos}, head.FirstPos), event: func() *wirepb.FollowEvent {
 			return &wirepb.FollowEvent{Kind: wirepb.FollowEvent_KIND_RESET, Key: head.Key, Step: head.Step}
 		}})
 	}
 	s, p := new(source), state.Piece{Pos: after}
 	s.advance = func() (found bool) {
 		p, found = r.b.NextPiece(head, p.Pos)
-		s.place = m.placeOf(moment{p.Rev, p.Pos})
+		s.place = m.placeOf(moment{p.Rev, p.Pos}, head.FirstPos)
 		return found
 	}
 	s.event = func() *wirepb.FollowEvent {

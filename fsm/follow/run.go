@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/hint"
@@ -84,18 +83,14 @@ func itemOf(b *state.Board, key string) (*boardpb.Lease, *boardpb.Result) {
 
 // gather finds the first event of each source.
 func (r *Run) gather(children bool) {
-	r.add(member{l: r.root})
+	members := []*member{{l: r.root}}
 	if children {
-		joined := []moment{{}} // of each member, the root first
-		insight.EachDescendant(r.b, r.root.Key, func(key string, parent int) {
-			m := member{l: r.b.Lease(key), joined: joined[parent]}
-			if pos, rev := r.b.Joined(m.l); pos > m.joined.pos {
-				m.joined = moment{rev, pos}
-			}
-			joined = append(joined, m.joined)
-			r.add(m)
-		})
+		members = withDescendants(r.b, members[0])
 	}
+	for _, m := range members {
+		r.add(m)
+	}
+	r.members = len(members)
 	heap.Init(&r.next)
 }
 
@@ -113,6 +108,9 @@ func (r *Run) hasEnded() bool { return isEnding(r.root.Status()) && !r.b.Unsettl
 func (r *Run) Page() *wirepb.FollowAnswer {
 	page, size := &wirepb.FollowAnswer{}, 0
 	add := func(e *wirepb.FollowEvent) {
+		if e.Key == r.root.Key && e.State != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED {
+			r.at.status = uint64(e.State)
+		}
 		e.Cursor = r.at.String()
 		page.Events = append(page.Events, e)
 		size += len(e.Key) + len(e.Step) + len(e.Value) + len(e.Result) + len(e.Reason) + len(e.Progress)

@@ -85,7 +85,7 @@ const (
 	StoredPiece_KIND_UNSPECIFIED StoredPiece_Kind = 0
 	StoredPiece_KIND_HEAD        StoredPiece_Kind = 1 // how the output of one step stands, and its newest pieces
 	StoredPiece_KIND_BLOCK       StoredPiece_Kind = 2 // older pieces of one step
-	StoredPiece_KIND_JOINED      StoredPiece_Kind = 3 // when a job last took the item over as its child, after the item had run
+	StoredPiece_KIND_JOINED      StoredPiece_Kind = 3 // when a job last took the item over as its child
 )
 
 // Enum value maps for StoredPiece_Kind.

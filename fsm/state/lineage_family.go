@@ -168,12 +168,12 @@ func (x *Txn) NextSharedChild(job, behind *boardpb.Lease) (next *boardpb.Lease) 
 
 // LinkChild makes parent the parent of an item, and tells whether it could. An ancestor of parent keeps the link that it has.
 func (x *Txn) LinkChild(parent, child *boardpb.Lease) bool {
+	x.noteJoining(parent, child)
 	closesCircle := x.HasChildren(child) && x.DescendsFrom(parent, child)
 	if closesCircle {
 		// Store the link, because one of feature level 6 would be lost when the item is marked as taken over.
 		x.setParentLink(child, parentLinkOf(child))
 	} else {
-		x.noteJoining(parent, child)
 		x.setParentLink(child, linkTo(parent))
 	}
 	return !closesCircle

@@ -177,11 +177,12 @@ func (x *Txn) PlaceProgress(log *boardpb.AttemptLog) {
 	}
 }
 
-// noteJoining runs before an item gets a parent. If the item has run already, the readers of that parent may have passed the
-// places of its pieces. The record makes them go back for those.
+// noteJoining runs before an item gets a parent. If the item is not new, the readers of that parent may have passed the
+// places of its events. The record makes them go back for those.
 func (x *Txn) noteJoining(parent, child *boardpb.Lease) {
-	hasRun := isHeld(child) || len(child.Previous) > 0
-	if hasRun && !IsParent(parent, child) {
+	before := x.LeaseBefore(child.Key)
+	hasPast := before.GetPosted() && before.PostedPos == child.PostedPos
+	if hasPast && !IsParent(parent, child) {
 		x.putPiece(&boardpb.StoredPiece{Key: strings.Clone(child.Key), PostedPos: child.PostedPos, Kind: joinedKind,
 			Pos: x.takeQueuePos(), Rev: x.Head()})
 	}

@@ -61,7 +61,7 @@ func (b *Board) NewestPieces(l *boardpb.Lease, step string, each func(Piece)) {
 	eachPiece(head.Data, visit)
 }
 
-// Joined returns the place and the rev at which a job has last taken over an item that had run before, or zeros.
+// Joined returns the place and the rev at which a job has last taken over an item, or zeros.
 func (b *Board) Joined(l *boardpb.Lease) (pos, rev uint64) {
 	v, _ := pieceTable.in(b.published).get(pieceID(l.Key, l.PostedPos, joinedKind, "", 0), b.at)
 	return v.GetPos(), v.GetRev()

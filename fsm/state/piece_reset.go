@@ -20,7 +20,11 @@ func hasPieces(head *boardpb.StoredPiece) bool { return head.Pos > head.ResetPos
 
 // isSpent tells whether a head has pieces that count only for an earlier attempt at its item.
 func isSpent(head *boardpb.StoredPiece, l *boardpb.Lease) bool {
-	return hasPieces(head) && head.Generation != whileStored && head.Generation < l.Generation
+	newest := l.Generation
+	if !isHeld(l) && len(l.Previous) > 0 { // a forced release raises the generation without an attempt
+		newest = l.Previous[0].Generation
+	}
+	return hasPieces(head) && head.Generation != whileStored && head.Generation < newest
 }
 
 // isStored tells whether an item has a step that no follow-up is about to drop.

@@ -122,6 +122,7 @@ func laterDigestsCoverEveryField(t *testing.T) {
 	hashesEveryField(t, (*encoder).awaited)
 	hashesEveryField(t, (*encoder).askedKeys)
 	hashesEveryField(t, (*encoder).expirySweep)
+	hashesEveryField(t, (*encoder).piece)
 }
 
 func hashesEveryField[M proto.Message](t *testing.T, sum func(*encoder, string, M) Sum) {

@@ -122,7 +122,7 @@ func TestBadCursorsAndPiecesAreRefused(t *testing.T) {
 		c.postJobs("a", "b")
 		cursor := c.call(200, "GET /follow/claims/a", "", acceptJSON).text("events.0.cursor")
 		c.call(400, "GET /follow/claims/a?after=17", "").want(`{"field":"after","hint":"~such as 9f2c"}`)
-		c.call(400, "GET /follow/claims/a?after="+cursor+"zzz", "", acceptJSON).want(`{"detail":"~ahead"}`)
+		c.call(400, "GET /follow/claims/a?after="+strings.Replace(cursor, ".", ".zzz", 1), "", acceptJSON).want(`{"detail":"~ahead"}`)
 		c.call(400, "GET /follow/claims/b?after="+cursor, "", acceptJSON).want(`{"detail":"~another key"}`)
 		c.call(400, "GET /follow/claims/a?children=true&after="+cursor, "", acceptJSON).want(`{"detail":"~children=false"}`)
 

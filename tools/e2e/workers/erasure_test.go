@@ -111,10 +111,12 @@ func (s erasureStage) writeGoMarkers() (markers []string) {
 	s.check(err)
 	s.check(s.board.Work(ctx, client.WorkOptions{Pattern: "claims/acme/go", UntilEmpty: true}, func(ctx context.Context, lease *client.Lease) (client.Done, error) {
 		lease.Logger().Warn("zqgolog")
-		_, err := lease.Step(ctx, "plan", func(context.Context) ([]byte, error) { return []byte(`"zqgostep"`), nil })
+		_, err := lease.Step(ctx, "plan", func(ctx context.Context) ([]byte, error) {
+			return []byte(`"zqgostep"`), lease.Emit(ctx, []byte(`"zqgopiece"`))
+		})
 		return client.Done{Result: []byte(`"zqgoresult"`)}, err
 	}))
-	return []string{"zqgoappended", "zqgosummary", "zqgoinput", "zqgolog", "zqgostep", "zqgoresult"}
+	return []string{"zqgoappended", "zqgosummary", "zqgoinput", "zqgolog", "zqgostep", "zqgopiece", "zqgoresult"}
 }
 
 func TestNoMarkerFromAnyInterfaceOutlastsAnErasure(t *testing.T) {

@@ -31,7 +31,7 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
 	return []*cobra.Command{a.setCommand(), a.mutateCommand(), a.appendCommand(), a.deleteCommand(), a.txnCommand(), a.getCommand(),
 		a.historyCommand(), a.listCommand(), a.watchCommand(), a.dumpCommand(), a.diffCommand(),
-		a.searchCommand(), a.traceCommand(), a.invalidateCommand(), a.whoReadCommand(), a.whyCommand(), a.logsCommand()}
+		a.searchCommand(), a.traceCommand(), a.invalidateCommand(), a.whoReadCommand(), a.whyCommand(), a.logsCommand(), a.followCommand()}
 }
 
 // versionFlag is --if-version: absent, a number, or '*'.

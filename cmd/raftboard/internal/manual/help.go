@@ -88,7 +88,7 @@ func sections(root *cobra.Command) (all []section) {
 		{"Try it out", "dev demo"},
 		{"Log in to a cluster", "login logout profile"},
 		{"Share findings, search them and react to them", "append search trigger trace invalidate who-read"},
-		{"Run a work queue", "post work results claims why waits logs landing"},
+		{"Run a work queue", "post work results claims why waits follow logs landing"},
 		{"Steer the work in a queue", "answer cancel failures retry accept edit queue purge"},
 		{"Read and write keys", "get set mutate list delete erase txn watch history diff dump"},
 		{"Connect an agent", "mcp agent-prompt view tool"},

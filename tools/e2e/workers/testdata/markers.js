@@ -5,6 +5,7 @@ const board = await connect();
 
 async function job(job) {
   await job.step("plan", () => "zqtsstep");
+  job.emit("zqtspiece");
   job.log("zqtslog");
   job.progress("zqtsprogress");
   if (job.key.endsWith("parked")) throw new Permanent("zqtsfailure");

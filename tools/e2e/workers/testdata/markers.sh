@@ -23,7 +23,7 @@ echo findings/shared@2
 # Items
 rb post claims/acme/sh/done zqshinput --text
 rb work claims/acme/sh/done --until-empty -- sh -c 'raftboard step plan -- echo zqshstep >&2; echo zqshlog >&2
-  raftboard progress zqshprogress; echo zqshoutput >"$RAFTBOARD_OUT/out.txt"; echo zqshresult'
+  raftboard emit zqshpiece --text; raftboard progress zqshprogress; echo zqshoutput >"$RAFTBOARD_OUT/out.txt"; echo zqshresult'
 rb retry claims/acme/sh/done --status done --note zqshnote
 rb post claims/acme/sh/parked zqsheditedaway --text
 rb edit claims/acme/sh/parked --value zqshedited --text --reason zqsheditreason
@@ -55,6 +55,7 @@ call items -d '{"key":"claims/acme/http","value":"zqhttpinput"}' >&2
 lease=$(call claims -d '{"key":"claims/acme/http"}' | handle)
 call "claims/$lease/release" -d '{"reason":"zqhttpreleased","retry_after_ms":1}' >&2
 lease=$(call claims -d '{"key":"claims/acme/http","wait_ms":10000}' | handle)
+call "claims/$lease/emit" -d '{"pieces":[{"value":"zqhttppiece"}]}' >&2
 call "claims/$lease/complete" -d '{"result":"zqhttpresult","results_key":"results/ann/http"}' >&2
 
 # A model's tools
