@@ -199,7 +199,7 @@ func (w *eraseWalk) work() {
 	}
 	key, lease := l.Key, fmt.Sprintf("key: %q generation: %d", l.Key, l.Generation)
 	result := w.oneOf("results/w1/all", "results/w1/"+strings.ReplaceAll(key, "/", "-"))
-	switch w.dice.IntN(15) {
+	switch w.dice.IntN(14) {
 	case 0, 1:
 		w.postChild(&boardpb.LeaseRef{Key: key, Generation: l.Generation})
 	case 2, 3:
@@ -210,6 +210,7 @@ func (w *eraseWalk) work() {
 		for i := range 1 + 19*w.dice.IntN(2) {
 			fmt.Fprintf(&steps, `steps {name: "s%d" value: %s} `, i, w.json(key))
 		}
+		w.send("op emit {%s %s}", lease, strings.ReplaceAll(steps.String(), "steps {name:", "pieces {step:"))
 		w.send("op store_steps {%s %s}", lease, steps.String())
 	case 5:
 		w.send(`op report {attempts {%s output {data: %q} progress: %q counts {name: "usd" value: 1}}}`, lease, w.marker(key), w.marker(key))
@@ -219,12 +220,6 @@ func (w *eraseWalk) work() {
 		w.send("op %s key: %q value: %s for_claim {%s}}", w.oneOf("set {overwrite: true", "append {"), result, w.json(key, result), lease)
 	case 9:
 		w.send("op fail {%s reason: %q %s}", lease, w.marker(key), w.oneOf("", "park: true"))
-	case 10:
-		var pieces strings.Builder
-		for i := range 1 + 19*w.dice.IntN(2) {
-			fmt.Fprintf(&pieces, `pieces {step: "s%d" value: %s} `, i, w.json(key))
-		}
-		w.send("op emit {%s %s}", lease, pieces.String())
 	default:
 		w.complete(key, lease, w.oneOf("", result))
 	}

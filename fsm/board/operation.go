@@ -197,7 +197,7 @@ func RequiredLevel(c *boardpb.Command) uint32 {
 	if attemptinfo.AnyRisingCount(c.GetWithReport()) {
 		level = state.Level6
 	}
-	if c.GetStripped() != nil || c.GetActor().GetJob() != nil || c.GetTrace() != nil {
+	if c.GetStripped() != nil || c.GetActor().GetJob() != nil || c.GetTrace() != nil || c.GetHooked().GetAllowsStepNames() {
 		level = state.Level7
 	}
 	eachOperation(c, func(op *descriptor, o any) {
