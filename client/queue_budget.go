@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -36,16 +38,27 @@ func (b *Board) LendBudget(ctx context.Context, awaited *wirepb.QueueAnswer) err
 		})
 	}
 	hasUnstarted := awaited.GetCounts().GetReady()+awaited.GetCounts().GetBlocked() > 0
-	if own == "" || !hasUnstarted || !slices.ContainsFunc(awaited.Rules, waitsForRunningJobs) {
+	// The answer about a queue of several groups does not say which of them wait, so any rule with limits for each group may be the cause.
+	mayWait := func(row *wirepb.RuleRow) bool { return waitsForRunningJobs(row) || row.Rule.Each != nil }
+	if own == "" || !hasUnstarted || !slices.ContainsFunc(awaited.Rules, mayWait) {
 		return nil
 	}
 	answer, _, err := b.Rules(ctx, own, ReadOptions{})
 	for _, row := range answer.GetRules() {
-		isSameRule := func(other *wirepb.RuleRow) bool { return other.Rule.Pattern == row.Rule.Pattern }
-		if waitsForRunningJobs(row) && slices.ContainsFunc(awaited.Rules, isSameRule) {
+		isSameRule := func(other *wirepb.RuleRow) bool {
+			return other.Rule.Pattern == cmp.Or(row.Rule.EachOf, row.Rule.Pattern)
+		}
+		inOtherGroup := row.Rule.Group != "" && !meetsGroup(awaited.GetCounts().GetPattern(), row.Rule)
+		if waitsForRunningJobs(row) && slices.ContainsFunc(awaited.Rules, isSameRule) && !inOtherGroup {
 			_, err = b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LendBudget{LendBudget: &boardpb.LendBudget{Key: own}}})
 			break
 		}
 	}
 	return err
+}
+
+// meetsGroup tells whether a pattern may have keys in a group. It compares only the segment that names the group.
+func meetsGroup(pattern string, group *boardpb.QueueRule) bool {
+	at, segments := slices.Index(strings.Split(group.EachOf, "/"), "*"), strings.Split(pattern, "/")
+	return at >= len(segments) || segments[at] == group.Group || strings.Contains(segments[at], "*")
 }

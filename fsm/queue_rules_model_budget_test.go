@@ -76,7 +76,7 @@ func (w *ruleWalk) budgetStep() {
 	held := w.those(func(i *walkItem) bool { return i.holder != nil })
 	switch n := w.dice.IntN(9); {
 	case n < 2 || len(w.attempts) == 0:
-		w.setBudget(anyOf(w, w.outermostFirst("")...))
+		w.setBudget(anyOf(w, w.patternRules()...))
 	case n == 2:
 		w.now += 1000
 		w.send(nil, &boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})
@@ -96,7 +96,11 @@ func (w *ruleWalk) setBudget(r *walkRule) {
 	r.budget.limit = w.spent(r.budget) + anyOf(w, 5, 20, 60, 500)
 	b := &boardpb.QueueBudget{Name: "usd", PerMs: r.budget.perMs, Limit: new(float64(r.budget.limit) / 100)}
 	op := &boardpb.QueueSet{Pattern: r.pattern, Budgets: []*boardpb.QueueBudget{b}}
-	switch w.dice.IntN(3) {
+	choice := w.dice.IntN(3)
+	if w.hasGroups && w.dice.IntN(4) > 0 { // or the budgets for all would seldom leave the groups a choice
+		choice = 0
+	}
+	switch choice {
 	case 0:
 		r.budget, b.Limit = nil, nil
 	case 1:
@@ -138,6 +142,9 @@ func (w *ruleWalk) checkSums(c *boardpb.Command) {
 		}
 	}
 	for _, r := range w.budgetsOf("") {
+		if r.of != nil {
+			continue
+		}
 		s, unreported := sums[r.pattern], 0.0
 		for _, charge := range r.budget.charges {
 			if charge.cents == 0 {
@@ -159,7 +166,7 @@ func (w *ruleWalk) checkSums(c *boardpb.Command) {
 // An estimate leaves it no choice.
 func (w *ruleWalk) mayGet(worker *walkWorker, item *walkItem) (may, overtakes bool) {
 	tight := slices.DeleteFunc(w.budgetsOf(""), func(r *walkRule) bool {
-		return r.budget.perJob > 0 || w.running(r, "") <= r.budget.completed && w.spent(r.budget)+w.running(r, "")*dearestJob < r.budget.limit
+		return r.budget.perJob > 0 || w.running(r, "") == 0 || w.running(r, "") <= r.budget.completed && w.spent(r.budget)+w.running(r, "")*dearestJob < r.budget.limit
 	})
 	for choice := range 1 << len(tight) {
 		w.reserved = nil

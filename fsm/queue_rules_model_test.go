@@ -25,6 +25,8 @@ type ruleWalk struct {
 
 	attempts []*walkAttempt // that may still report
 	reserved []*walkRule    // whose budgets mayGet takes as held back
+
+	hasGroups bool
 }
 
 type walkWorker struct{ name, loop, pattern string }
@@ -44,7 +46,16 @@ type walkRule struct {
 	segment int // of a key, which names its group
 	limit   int
 	budget  *walkBudget
-	since   map[string]int // by group; nil unless the rule is fair
+	since   map[string]int // by group; nil unless its groups take turns
+	fair    bool
+	each    *walkEach // nil unless it may have limits for each group
+
+	// These are for the rule of one group.
+	of     *walkRule
+	name   string
+	own    walkLimits
+	rate   int
+	grants []int64
 }
 
 // group is "" for a key outside the rule.
@@ -58,7 +69,7 @@ func (r *walkRule) group(key string) string {
 func TestRandomWorkUnderRulesGetsWhatANaiveModelGrants(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range *queueWalks / 4 {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkRules(t, seed, seen) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkRules(t, seed, seen, func(*ruleWalk) {}) })
 	}
 	for _, what := range []string{"overtook by claim_next", "overtook by complete", "overtook by work_batch", "overtook by enqueue", "nested turns",
 		"spent budget", "spent window", "count of a removed item", "reserved estimate", "replaced estimate"} {
@@ -68,7 +79,7 @@ func TestRandomWorkUnderRulesGetsWhatANaiveModelGrants(t *testing.T) {
 	}
 }
 
-func walkRules(t *testing.T, seed uint64, seen map[string]int) {
+func walkRules(t *testing.T, seed uint64, seen map[string]int, addRules func(*ruleWalk)) {
 	w := &ruleWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 5)), rules: map[string]*walkRule{}, seen: seen}
 	w.do(levelOf(MaxLevel))
 	w.must("board.set default claims/** leased keep:2 attempts:1000 ; jobs/** leased keep:2 attempts:1000") // the model parks nothing
@@ -79,11 +90,13 @@ func walkRules(t *testing.T, seed uint64, seen map[string]int) {
 	for pattern, segment := range map[string]int{"**": 0, "claims/**": 1, "claims/*/x/*": 1, "claims/a/**": 2, "jobs/b*/**": 1} {
 		w.rules[pattern] = &walkRule{pattern: pattern, segment: segment}
 	}
+	addRules(w)
 	for step := range walkSteps {
+		w.eachStep()
 		if step%50 == 49 {
 			w.twin = w.restored()
 		}
-		if w.step(step/60%2 == 0); seed%2 == 1 {
+		if w.step(step/60%2 == 0); seed%2 == 1 || w.hasGroups && step%3 == 0 {
 			w.budgetStep()
 		}
 	}
@@ -99,8 +112,20 @@ func (w *ruleWalk) those(test func(*walkItem) bool) []*walkItem {
 
 // outermostFirst lists the rules of a key, or all for "".
 func (w *ruleWalk) outermostFirst(key string) []*walkRule {
-	rules := slices.SortedFunc(maps.Values(w.rules), func(a, b *walkRule) int { return cmp.Or(a.segment-b.segment, strings.Compare(a.pattern, b.pattern)) })
+	rules := slices.SortedFunc(maps.Values(w.rules), func(a, b *walkRule) int { return cmp.Or(a.segment-b.segment, strings.Compare(a.id(), b.id())) })
 	return slices.DeleteFunc(rules, func(r *walkRule) bool { return key != "" && r.group(key) == "" })
+}
+
+func (r *walkRule) id() string {
+	if r.of != nil {
+		return r.of.pattern + " " + r.name
+	}
+	return r.pattern
+}
+
+// patternRules leaves out the rules of groups.
+func (w *ruleWalk) patternRules() []*walkRule {
+	return slices.DeleteFunc(w.outermostFirst(""), func(r *walkRule) bool { return r.of != nil })
 }
 
 // step lets a backlog grow or not, because only an empty queue has waiting claims.
@@ -108,7 +133,7 @@ func (w *ruleWalk) step(backlog bool) {
 	worker, held := anyOf(w, w.workers...), w.those(func(i *walkItem) bool { return i.holder != nil })
 	switch n := w.dice.IntN(20); {
 	case n < 2:
-		w.setRule(anyOf(w, w.outermostFirst("")...))
+		w.setRule(anyOf(w, w.patternRules()...))
 	case n < 5 && (backlog && len(w.items) < 20 || len(w.items) < 4):
 		w.post()
 	case n == 5 && len(w.items) > 0: // a refusal must undo the grant
@@ -123,8 +148,16 @@ func (w *ruleWalk) step(backlog bool) {
 }
 
 func (w *ruleWalk) setRule(r *walkRule) {
-	fair := w.dice.IntN(3) > 0
-	if r.limit = anyOf(w, 0, 0, 0, 0, 1, 4); !fair {
+	r.fair, r.limit = w.dice.IntN(3) > 0, anyOf(w, 0, 0, 0, 0, 1, 4)
+	if w.hasGroups {
+		r.limit *= 4
+	}
+	w.setTurns(r)
+	w.send(w.workers[0], w.command(`op queue_set {pattern: "%s" fair: %t max_running: %d}`, r.pattern, r.fair, r.limit))
+}
+
+func (w *ruleWalk) setTurns(r *walkRule) {
+	if !r.fair && !r.limitsGroups() {
 		r.since = nil
 	} else if r.since == nil {
 		r.since = map[string]int{}
@@ -132,7 +165,6 @@ func (w *ruleWalk) setRule(r *walkRule) {
 			r.since[r.group(i.key)] = min(i.position, cmp.Or(r.since[r.group(i.key)], i.position))
 		}
 	}
-	w.send(w.workers[0], w.command(`op queue_set {pattern: "%s" fair: %t max_running: %d}`, r.pattern, fair, r.limit))
 }
 
 func (w *ruleWalk) post() {
@@ -172,7 +204,7 @@ func (w *ruleWalk) end(item *walkItem) {
 	c.WithReport = w.report(item.attempt, item.holder)
 	w.send(item.holder, c)
 	for _, r := range w.budgetsOf(item.key) {
-		if c == complete {
+		if c == complete && r.of == nil { // a group forgets the price with its last item
 			r.budget.completed++
 		}
 	}
@@ -211,6 +243,7 @@ func (w *ruleWalk) send(from *walkWorker, c *boardpb.Command) {
 		}
 	}
 	w.checkSums(c)
+	w.checkGroups(c)
 }
 
 func (w *ruleWalk) follow(ev *boardpb.Event, item *walkItem, command string) {
@@ -223,6 +256,7 @@ func (w *ruleWalk) follow(ev *boardpb.Event, item *walkItem, command string) {
 		} else if overtakes {
 			w.seen["overtook by "+command]++
 		}
+		w.countGrant(item)
 		item.holder, item.attempt = worker, &walkAttempt{key: item.key, generation: ev.Generation, holder: worker}
 		w.attempts = append(w.attempts, item.attempt)
 		for _, r := range w.outermostFirst(item.key) {
@@ -250,7 +284,9 @@ func (w *ruleWalk) running(r *walkRule, group string) int {
 }
 
 func (w *ruleWalk) heldBack(item *walkItem) bool {
-	return slices.ContainsFunc(w.outermostFirst(item.key), func(r *walkRule) bool { return r.limit > 0 && w.running(r, "") >= r.limit || w.overBudget(r) })
+	return slices.ContainsFunc(w.outermostFirst(item.key), func(r *walkRule) bool {
+		return r.limit > 0 && w.running(r, "") >= r.limit || w.overBudget(r) || w.atLimit(r) != ""
+	})
 }
 
 // next is the item that a worker must get, and the one that it would get without fair turns.

@@ -1,6 +1,8 @@
 package jsonform
 
 import (
+	"slices"
+
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/budgettext"
@@ -40,15 +42,12 @@ func retried(r *boardpb.Retried) Object {
 	return o
 }
 
-// rule is the rule of one pattern.
-func rule(row *wirepb.RuleRow) Object {
-	r := row.GetRule()
-	o := Obj("pattern", r.GetPattern(), "paused", r.GetPaused())
+// limitsOf returns the members with the limits and budgets of a rule, under which so many items run.
+func limitsOf(r *boardpb.QueueRule, running int) (o Object) {
 	o.AddSet("max_running", r.GetMaxRunning())
 	if rate := r.GetRate(); rate.GetCount() > 0 {
 		o.Add("rate", Obj("count", rate.Count, "per_ms", rate.PerMs))
 	}
-	o.AddSet("fair", r.GetFair())
 	o.AddSet("budgets", Each(r.GetBudgets(), func(s *boardpb.Spending) Object {
 		b := Obj("text", budgettext.Format(s.Budget), "name", s.Budget.Name, "limit", s.Budget.GetLimit())
 		b.AddSet("per_ms", s.Budget.PerMs)
@@ -60,9 +59,17 @@ func rule(row *wirepb.RuleRow) Object {
 			b.Add("estimated", s.Estimated())
 		}
 		b.AddSet("unreported_lost", s.UnreportedLost)
-		return append(b, Obj("spent", s.Sum(), "reserved", s.Reserved(int(row.Running)), "stops", s.Stops(), "unreported", s.Unreported,
+		return append(b, Obj("spent", s.Sum(), "left", s.Left(), "reserved", s.Reserved(running), "stops", s.Stops(), "unreported", s.Unreported,
 			"by_operator", s.ByOperator, "since", Time(s.SinceWallMs))...)
 	}))
+	return o
+}
+
+// rule is the rule of one pattern, or of one group.
+func rule(row *wirepb.RuleRow) Object {
+	r := row.GetRule()
+	o := slices.Concat(Obj("pattern", r.GetPattern(), "paused", r.GetPaused()), limitsOf(r, int(row.GetRunning())), groupMembers(r))
+	o.AddSet("fair", r.GetFair())
 	o.AddSet("shared_budgets", Each(row.GetSharedBudgets(), func(s *boardpb.Spending) Object { return Obj("name", s.Budget.Name) }))
 	o.Add("open", r.GetOpen())
 	o.Add("running", row.GetRunning())

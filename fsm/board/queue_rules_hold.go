@@ -54,7 +54,7 @@ func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces
 	if r.Counts.Ready == 0 {
 		return
 	}
-	describeHold(x, r, x.PatternHold(p, spaces, claimant(x)))
+	describeHold(x, r, patternHold(x, p, spaces))
 	if r.Field != "" {
 		return
 	}
@@ -69,6 +69,18 @@ func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces
 	}
 }
 
+// patternHold names a rule that keeps the caller from the ready items of a pattern. If that is the rule of one group among several, the
+// answer names no time to come back, because another group may start sooner.
+func patternHold(x *state.Txn, p state.Pattern, spaces []*state.Space) state.Hold {
+	hold := x.PatternHold(p, spaces, claimant(x))
+	if hold.Rule.GetGroup() != "" {
+		if all, _ := state.ParsePattern(hold.Rule.EachOf); all.SoleGroup(p) == "" {
+			hold.Until = 0
+		}
+	}
+	return hold
+}
+
 // recallPassedOver does the work of describePassedOver for a retried claim that got no item. The board does not store that part
 // of an answer, so the retry gets what the rules say now.
 func recallPassedOver(x *state.Txn, r *boardpb.Result) {
@@ -78,9 +90,9 @@ func recallPassedOver(x *state.Txn, r *boardpb.Result) {
 	}
 	r.Open = x.Command().GetClaimNext() != nil && x.IsOpen(p)
 	if spaces, _ := leasedSpaces(x.Schema(), p); isHeldBack(r) {
-		if hold := x.PatternHold(p, spaces, claimant(x)); hold.Why == r.Field {
+		if hold := patternHold(x, p, spaces); hold.Why == r.Field {
 			r.Rule = hold.Rule.Pattern
-			if hold.Budget != nil {
+			if hold.Budget != nil || hold.Rule.Group != "" {
 				describeHold(x, r, hold)
 			}
 		}

@@ -24,7 +24,7 @@ var (
 	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil },
 		usesLevel5: func(o *boardpb.EditItems) bool { return attachesProgram(o.GetAttachments()) }, usesLevel7: (*boardpb.EditItems).GetAccept})
 	queueSetOp = newOp(operation[*boardpb.QueueSet]{level: state.Level3, role: queueAdmins, surface: leaseSurface, flags: says,
-		usesLevel5: setsLevel5Rule, usesLevel6: setsEstimate, usesLevel7: resetsOrChecksVersion, check: checkQueueSet, recall: recallTally,
+		usesLevel5: setsLevel5Rule, usesLevel6: setsEstimate, usesLevel7: setsLevel7Rule, check: checkQueueSet, recall: recallTally,
 		reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
 )
 
@@ -178,8 +178,8 @@ func setsLevel5Rule(o *boardpb.QueueSet) bool {
 
 func setsEstimate(o *boardpb.QueueSet) bool { return len(o.GetPerJob()) > 0 }
 
-func resetsOrChecksVersion(o *boardpb.QueueSet) bool {
-	return o != nil && (len(o.ResetBudgets) > 0 || o.IfVersion != nil)
+func setsLevel7Rule(o *boardpb.QueueSet) bool {
+	return o != nil && (len(o.ResetBudgets) > 0 || o.IfVersion != nil || setsGroups(o))
 }
 
 func checkResets(budgets []*boardpb.QueueBudget) *boardpb.Result {
@@ -218,10 +218,11 @@ func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
 	setsState := o.Paused != nil || o.Open != nil
 	setsLimit := o.MaxRunning != nil || o.Rate != nil || setsLevel5Rule(o)
 	changesBudget := setsEstimate(o) || len(o.ResetBudgets) > 0
-	switch _, r := parsePattern("pattern", o.Pattern); {
+	p, r := parsePattern("pattern", o.Pattern)
+	switch {
 	case r != nil:
 		return r
-	case !setsState && !setsLimit && !changesBudget:
+	case !setsState && !setsLimit && !changesBudget && !o.Inherit:
 		return bad("rule", "name a change: paused, max_running, rate, open, budget or fair")
 	case o.Rate.GetCount() > state.MaxRate:
 		return bad("rate", "%d grants; give at most %d, or 0 for no limit", o.Rate.Count, state.MaxRate)
@@ -239,7 +240,7 @@ func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
 			return bad("budget", "%+q: %s; %s", clip(b.GetName()), why, budgettext.Example)
 		}
 	}
-	return firstBad(checkEstimates(o.PerJob), checkResets(o.ResetBudgets), checkText("reason", o.Reason, state.MaxText))
+	return firstBad(checkEach(o, p), checkEstimates(o.PerJob), checkResets(o.ResetBudgets), checkText("reason", o.Reason, state.MaxText))
 }
 
 func checkTimeLimit(ms int64) *boardpb.Result {

@@ -157,7 +157,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
 	}
 	for _, r := range b.RuleStates() {
-		if r.Fair && l.QueuePos > 0 && r.Matcher.Match(key) {
+		if r.TakesTurns() && l.QueuePos > 0 && r.Matcher.Match(key) {
 			rows = append(rows, WhyRow{What: "fair", About: "the groups of " + r.Pattern + " take turns, so its priority counts within its own group"})
 		}
 	}

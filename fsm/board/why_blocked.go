@@ -176,8 +176,16 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		if hold.Budget != nil && !b.Scope().Covers(hold.Rule.Pattern) { // the sums would tell of the rule's other items
 			row.About = hold.Rule.Pattern + " has no room in its budget " + budgettext.Format(hold.Budget.Budget)
 		}
+		group := hold.Rule.Group
+		if group != "" {
+			row.About += ", as the group " + group + " of " + hold.Rule.EachOf
+			row.Wording = hint.New("{queue-group $pattern $group}", hold.Rule.EachOf, group)
+		}
 		if hold.Why == boardpb.FieldPaused {
 			row.What, row.Wording = "paused", hint.New("{queue-resume $pattern}", hold.Rule.Pattern)
+		} else if hold.Stops() && group != "" {
+			row.What = "budget"
+			row.Wording = hint.New("{queue-group-budget $pattern $group $budget}", hold.Rule.EachOf, group, budgettext.Blank(hold.Budget.Budget))
 		} else if hold.Stops() {
 			row.What, row.Wording = "budget", hint.New("{queue-budget $pattern $budget}", hold.Rule.Pattern, budgettext.Blank(hold.Budget.Budget))
 		} else if hold.Until > 0 {

@@ -23,22 +23,24 @@ type ruleBound struct {
 // ruleBound finds the rule that holds the selected items back longest. counts are those of the selection, and nowT is the
 // board time.
 func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound ruleBound) {
-	if bound = s.stoppingRule(counts); bound.stops {
+	var rules []waitingUnder
+	for _, r := range s.b.RuleStates() {
+		if mayHold := r.Paused || r.Rate != nil || len(r.Budgets) > 0; mayHold && r.Matcher.Overlaps(s.pattern) {
+			rules = append(rules, waitingUnder{r, waiting(s.countUnder(r.Matcher, counts))})
+		}
+	}
+	rules = append(rules, s.waitingGroups()...)
+	if bound = s.stoppingRule(rules, counts); bound.stops {
 		return bound
 	}
-	for _, r := range s.b.RuleStates() {
-		canDelay := !r.Stops() && (r.Rate != nil || len(r.Budgets) > 0)
-		if !canDelay || !r.Matcher.Overlaps(s.pattern) {
+	for _, r := range rules {
+		if r.Stops() || r.items == 0 {
 			continue
 		}
-		// Each waiting item still needs one grant, which is a successful claim.
-		grants := waiting(s.countUnder(r.Matcher, counts))
-		if grants == 0 {
-			continue
-		}
-		firstMs, _ := timeOfStart(r, 1, nowT)
+		firstMs, _ := timeOfStart(r.RuleState, 1, nowT)
 		bound.usedUp = bound.usedUp || firstMs > 0
-		if ms, heldBack := timeOfStart(r, grants, nowT); ms > bound.ms {
+		// Each waiting item still needs one grant, which is a successful claim.
+		if ms, heldBack := timeOfStart(r.RuleState, r.items, nowT); ms > bound.ms {
 			bound.rule, bound.heldBack, bound.ms = r.Pattern, heldBack, ms
 		}
 	}
@@ -46,27 +48,21 @@ func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound
 }
 
 // stoppingRule finds the rule whose pause or spent budget stops most of the selected items, if there is one.
-func (s selection) stoppingRule(counts *boardpb.NamespaceCounts) (bound ruleBound) {
-	var stopping []state.Pattern
+func (s selection) stoppingRule(rules []waitingUnder, counts *boardpb.NamespaceCounts) (bound ruleBound) {
+	var stopping int
 	var most uint64
-	for _, r := range s.b.RuleStates() {
-		if !r.Stops() || !r.Matcher.Overlaps(s.pattern) {
+	for _, r := range rules {
+		if !r.Stops() || r.items == 0 && !r.Matcher.Covers(s.pattern) {
 			continue
 		}
-		stopped := waiting(s.countUnder(r.Matcher, counts))
-		if stopped == 0 && !r.Matcher.Covers(s.pattern) {
-			continue
-		}
-		stopping = append(stopping, r.Matcher)
-		if stopped > most || !bound.stops {
-			bound, most = ruleBound{rule: r.Pattern, heldBack: r.Hold(1, 0).Why, stops: true}, stopped
+		stopping++
+		if r.items > most || !bound.stops {
+			bound, most = ruleBound{rule: r.Pattern, heldBack: r.Hold(1, 0).Why, stops: true}, r.items
 		}
 	}
 	bound.partly = bound.stops && most < waiting(counts)
-	if bound.partly && len(stopping) > 1 { // together, the rules may stop all
-		isFree := func(key string) bool {
-			return s.pattern.Match(key) && !slices.ContainsFunc(stopping, func(rule state.Pattern) bool { return rule.Match(key) })
-		}
+	if bound.partly && stopping > 1 { // together, the rules may stop all
+		isFree := func(key string) bool { return s.pattern.Match(key) && !s.b.IsStopped(key) }
 		bound.partly = waiting(s.b.CountStatuses(s.prefix, isFree)) > 0
 	}
 	return bound

@@ -39,13 +39,11 @@ type taker struct {
 func UnservedOf(b *state.Board, pattern string, nowMs int64) (rows []*Unserved, unlisted uint64) {
 	items, _ := selectItems(b, pattern)
 	takers := items.takers(nowMs)
-	stopped := slices.DeleteFunc(slices.Clone(b.RuleStates()), func(r state.RuleState) bool { return !r.Hold(1, 1).Stops() })
 	needsWorker := func(l *boardpb.Lease) bool {
 		isTaken := slices.ContainsFunc(takers, func(t taker) bool { return t.pattern.Match(l.Key) && leaseinfo.IsWorkFor(l, t.name) })
-		isStopped := slices.ContainsFunc(stopped, func(r state.RuleState) bool { return r.Matcher.Match(l.Key) })
 		// No worker takes a question, even one that is withdrawn. Any other item for a person has an assignee.
 		isForPerson := l.Question || l.Assignee != "" && question.IsOpen(b, l)
-		return !isTaken && !isStopped && !isForPerson
+		return !isTaken && !isForPerson && !b.IsStopped(l.Key)
 	}
 	for _, space := range b.Schema().Meets(items.pattern) {
 		counts := b.Counts()[space.Number]

@@ -1449,7 +1449,7 @@ func (x Lineage_Withdrawn) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Lineage_Withdrawn.Descriptor instead.
 func (Lineage_Withdrawn) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110, 0}
 }
 
 type FollowUp_Kind int32
@@ -1571,7 +1571,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -8231,6 +8231,9 @@ type QueueSet struct {
 	// Feature level 7.
 	ResetBudgets  []*QueueBudget `protobuf:"bytes,10,rep,name=reset_budgets,json=resetBudgets,proto3" json:"reset_budgets,omitempty"` // each has no limit, and sets the sum of the budget with its name and window to 0, after the changes above
 	IfVersion     *uint64        `protobuf:"varint,11,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`   // refused as wrong_state unless the rule has this version; 0: the pattern has no rule
+	Each          bool           `protobuf:"varint,12,opt,name=each,proto3" json:"each,omitempty"`                                    // max_running, rate, budgets, per_job and reset_budgets are about QueueRule.each; no other change may come with it
+	Group         string         `protobuf:"bytes,13,opt,name=group,proto3" json:"group,omitempty"`                                   // with each: they are about this group alone, and so is if_version, where 0 means no limits of its own
+	Inherit       bool           `protobuf:"varint,14,opt,name=inherit,proto3" json:"inherit,omitempty"`                              // with group: it has the default limits again, before the changes above
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8342,6 +8345,27 @@ func (x *QueueSet) GetIfVersion() uint64 {
 	return 0
 }
 
+func (x *QueueSet) GetEach() bool {
+	if x != nil {
+		return x.Each
+	}
+	return false
+}
+
+func (x *QueueSet) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *QueueSet) GetInherit() bool {
+	if x != nil {
+		return x.Inherit
+	}
+	return false
+}
+
 // Rate allows count grants within any per_ms of board time.
 type Rate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8409,9 +8433,14 @@ type QueueRule struct {
 	WallMs     int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`             // of that change; these three stay as they are while a pause lasts
 	Grants     []*Grants              `protobuf:"bytes,10,rep,name=grants,proto3" json:"grants,omitempty"`                           // those that count against the rate, oldest first
 	// Feature level 5.
-	Fair          bool        `protobuf:"varint,11,opt,name=fair,proto3" json:"fair,omitempty"`                   // groups take turns; a group is the first key segment after the pattern's fixed prefix
-	Budgets       []*Spending `protobuf:"bytes,12,rep,name=budgets,proto3" json:"budgets,omitempty"`              // at most 8, by name and window
-	SetRev        uint64      `protobuf:"varint,13,opt,name=set_rev,json=setRev,proto3" json:"set_rev,omitempty"` // of the last QueueSet that changed it; its version comes from this (feature level 7)
+	Fair    bool        `protobuf:"varint,11,opt,name=fair,proto3" json:"fair,omitempty"`                   // groups take turns; a group is the first key segment after the pattern's fixed prefix
+	Budgets []*Spending `protobuf:"bytes,12,rep,name=budgets,proto3" json:"budgets,omitempty"`              // at most 8, by name and window
+	SetRev  uint64      `protobuf:"varint,13,opt,name=set_rev,json=setRev,proto3" json:"set_rev,omitempty"` // of the last QueueSet that changed it; its version comes from this (feature level 7)
+	Each    *EachLimits `protobuf:"bytes,14,opt,name=each,proto3" json:"each,omitempty"`                    // absent unless some group has a limit; the groups then take turns
+	// These are only in the rule of one group, whose pattern has the group's name in place of the first star.
+	EachOf        string     `protobuf:"bytes,15,opt,name=each_of,json=eachOf,proto3" json:"each_of,omitempty"` // the pattern of the rule with each
+	Group         string     `protobuf:"bytes,16,opt,name=group,proto3" json:"group,omitempty"`
+	Own           *OwnLimits `protobuf:"bytes,17,opt,name=own,proto3" json:"own,omitempty"` // absent if it follows the default in everything; it then has no set_rev and no reason
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8537,6 +8566,111 @@ func (x *QueueRule) GetSetRev() uint64 {
 	return 0
 }
 
+func (x *QueueRule) GetEach() *EachLimits {
+	if x != nil {
+		return x.Each
+	}
+	return nil
+}
+
+func (x *QueueRule) GetEachOf() string {
+	if x != nil {
+		return x.EachOf
+	}
+	return ""
+}
+
+func (x *QueueRule) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *QueueRule) GetOwn() *OwnLimits {
+	if x != nil {
+		return x.Own
+	}
+	return nil
+}
+
+// EachLimits apply to each group of a rule apart. A group is the keys that share the segment at the pattern's first star (feature level 7).
+type EachLimits struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	MaxRunning      uint32                 `protobuf:"varint,1,opt,name=max_running,json=maxRunning,proto3" json:"max_running,omitempty"`
+	Rate            *Rate                  `protobuf:"bytes,2,opt,name=rate,proto3" json:"rate,omitempty"`
+	Budgets         []*Spending            `protobuf:"bytes,3,rep,name=budgets,proto3" json:"budgets,omitempty"`                                         // without sums, but they count the unreported jobs of all groups
+	Overrides       uint64                 `protobuf:"varint,4,opt,name=overrides,proto3" json:"overrides,omitempty"`                                    // how many groups have limits of their own
+	BudgetOverrides uint64                 `protobuf:"varint,5,opt,name=budget_overrides,json=budgetOverrides,proto3" json:"budget_overrides,omitempty"` // and how many of those have OwnLimits.budgets
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *EachLimits) Reset() {
+	*x = EachLimits{}
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EachLimits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EachLimits) ProtoMessage() {}
+
+func (x *EachLimits) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EachLimits.ProtoReflect.Descriptor instead.
+func (*EachLimits) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *EachLimits) GetMaxRunning() uint32 {
+	if x != nil {
+		return x.MaxRunning
+	}
+	return 0
+}
+
+func (x *EachLimits) GetRate() *Rate {
+	if x != nil {
+		return x.Rate
+	}
+	return nil
+}
+
+func (x *EachLimits) GetBudgets() []*Spending {
+	if x != nil {
+		return x.Budgets
+	}
+	return nil
+}
+
+func (x *EachLimits) GetOverrides() uint64 {
+	if x != nil {
+		return x.Overrides
+	}
+	return 0
+}
+
+func (x *EachLimits) GetBudgetOverrides() uint64 {
+	if x != nil {
+		return x.BudgetOverrides
+	}
+	return 0
+}
+
 // QueueBudget stops the grants of a rule once its attempts have reported so much of a count.
 //
 // A report has the totals of an attempt. While a key has a budget for a count, that total only rises: a report of
@@ -8561,7 +8695,7 @@ type QueueBudget struct {
 
 func (x *QueueBudget) Reset() {
 	*x = QueueBudget{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8573,7 +8707,7 @@ func (x *QueueBudget) String() string {
 func (*QueueBudget) ProtoMessage() {}
 
 func (x *QueueBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8586,7 +8720,7 @@ func (x *QueueBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueBudget.ProtoReflect.Descriptor instead.
 func (*QueueBudget) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *QueueBudget) GetName() string {
@@ -8637,7 +8771,7 @@ type Spending struct {
 
 func (x *Spending) Reset() {
 	*x = Spending{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8649,7 +8783,7 @@ func (x *Spending) String() string {
 func (*Spending) ProtoMessage() {}
 
 func (x *Spending) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8662,7 +8796,7 @@ func (x *Spending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spending.ProtoReflect.Descriptor instead.
 func (*Spending) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Spending) GetBudget() *QueueBudget {
@@ -8793,7 +8927,7 @@ type Spent struct {
 
 func (x *Spent) Reset() {
 	*x = Spent{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8805,7 +8939,7 @@ func (x *Spent) String() string {
 func (*Spent) ProtoMessage() {}
 
 func (x *Spent) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8818,7 +8952,7 @@ func (x *Spent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spent.ProtoReflect.Descriptor instead.
 func (*Spent) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Spent) GetTMs() int64 {
@@ -8874,7 +9008,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8886,7 +9020,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8899,7 +9033,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Grants) GetTMs() int64 {
@@ -8931,7 +9065,7 @@ type Retried struct {
 
 func (x *Retried) Reset() {
 	*x = Retried{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8943,7 +9077,7 @@ func (x *Retried) String() string {
 func (*Retried) ProtoMessage() {}
 
 func (x *Retried) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8956,7 +9090,7 @@ func (x *Retried) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retried.ProtoReflect.Descriptor instead.
 func (*Retried) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Retried) GetBy() string {
@@ -9021,7 +9155,7 @@ type TriggerAdd struct {
 
 func (x *TriggerAdd) Reset() {
 	*x = TriggerAdd{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9033,7 +9167,7 @@ func (x *TriggerAdd) String() string {
 func (*TriggerAdd) ProtoMessage() {}
 
 func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9046,7 +9180,7 @@ func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerAdd.ProtoReflect.Descriptor instead.
 func (*TriggerAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *TriggerAdd) GetName() string {
@@ -9122,7 +9256,7 @@ type TriggerRemove struct {
 
 func (x *TriggerRemove) Reset() {
 	*x = TriggerRemove{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9134,7 +9268,7 @@ func (x *TriggerRemove) String() string {
 func (*TriggerRemove) ProtoMessage() {}
 
 func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9147,7 +9281,7 @@ func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerRemove.ProtoReflect.Descriptor instead.
 func (*TriggerRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *TriggerRemove) GetName() string {
@@ -9186,7 +9320,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9198,7 +9332,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9211,7 +9345,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Trigger) GetName() string {
@@ -9359,7 +9493,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9371,7 +9505,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9384,7 +9518,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Stall) GetSinceWallMs() int64 {
@@ -9464,7 +9598,7 @@ type StallNotices struct {
 
 func (x *StallNotices) Reset() {
 	*x = StallNotices{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9476,7 +9610,7 @@ func (x *StallNotices) String() string {
 func (*StallNotices) ProtoMessage() {}
 
 func (x *StallNotices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9489,7 +9623,7 @@ func (x *StallNotices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StallNotices.ProtoReflect.Descriptor instead.
 func (*StallNotices) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *StallNotices) GetCauses() []string {
@@ -9549,7 +9683,7 @@ type Firing struct {
 
 func (x *Firing) Reset() {
 	*x = Firing{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9561,7 +9695,7 @@ func (x *Firing) String() string {
 func (*Firing) ProtoMessage() {}
 
 func (x *Firing) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9574,7 +9708,7 @@ func (x *Firing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Firing.ProtoReflect.Descriptor instead.
 func (*Firing) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Firing) GetRev() uint64 {
@@ -9685,7 +9819,7 @@ type LockPaths struct {
 
 func (x *LockPaths) Reset() {
 	*x = LockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9697,7 +9831,7 @@ func (x *LockPaths) String() string {
 func (*LockPaths) ProtoMessage() {}
 
 func (x *LockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9710,7 +9844,7 @@ func (x *LockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
 func (*LockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *LockPaths) GetPaths() []string {
@@ -9755,7 +9889,7 @@ type UnlockPaths struct {
 
 func (x *UnlockPaths) Reset() {
 	*x = UnlockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9767,7 +9901,7 @@ func (x *UnlockPaths) String() string {
 func (*UnlockPaths) ProtoMessage() {}
 
 func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9780,7 +9914,7 @@ func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
 func (*UnlockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *UnlockPaths) GetPaths() []string {
@@ -9824,7 +9958,7 @@ type PathLock struct {
 
 func (x *PathLock) Reset() {
 	*x = PathLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9836,7 +9970,7 @@ func (x *PathLock) String() string {
 func (*PathLock) ProtoMessage() {}
 
 func (x *PathLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9849,7 +9983,7 @@ func (x *PathLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
 func (*PathLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PathLock) GetPath() string {
@@ -9939,7 +10073,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9951,7 +10085,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9964,7 +10098,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -9987,7 +10121,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9999,7 +10133,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10012,7 +10146,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -10060,7 +10194,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10072,7 +10206,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10085,7 +10219,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -10112,7 +10246,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10124,7 +10258,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10137,7 +10271,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -10164,7 +10298,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10176,7 +10310,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10189,7 +10323,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -10217,7 +10351,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10229,7 +10363,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10242,7 +10376,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -10276,7 +10410,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10288,7 +10422,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10301,7 +10435,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -10337,7 +10471,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10349,7 +10483,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10362,7 +10496,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -10440,7 +10574,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10452,7 +10586,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10465,7 +10599,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -10505,7 +10639,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10517,7 +10651,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10530,7 +10664,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -10554,7 +10688,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10566,7 +10700,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10579,7 +10713,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -10637,7 +10771,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10649,7 +10783,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10662,7 +10796,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -10723,7 +10857,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10735,7 +10869,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10748,7 +10882,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Phase) GetId() string {
@@ -10911,7 +11045,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10923,7 +11057,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10936,7 +11070,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -11045,7 +11179,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11057,7 +11191,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11070,7 +11204,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -11236,7 +11370,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11248,7 +11382,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11261,7 +11395,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -11371,7 +11505,7 @@ type ExpirySweep struct {
 
 func (x *ExpirySweep) Reset() {
 	*x = ExpirySweep{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11383,7 +11517,7 @@ func (x *ExpirySweep) String() string {
 func (*ExpirySweep) ProtoMessage() {}
 
 func (x *ExpirySweep) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11396,7 +11530,7 @@ func (x *ExpirySweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpirySweep.ProtoReflect.Descriptor instead.
 func (*ExpirySweep) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ExpirySweep) GetBeganWallMs() int64 {
@@ -11470,7 +11604,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11482,7 +11616,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11495,7 +11629,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -11662,7 +11796,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11674,7 +11808,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11687,7 +11821,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Entry) GetKey() string {
@@ -11884,7 +12018,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11896,7 +12030,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11909,7 +12043,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -11994,7 +12128,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12006,7 +12140,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12019,7 +12153,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Readers) GetRef() string {
@@ -12059,7 +12193,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12071,7 +12205,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12084,7 +12218,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -12155,7 +12289,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12167,7 +12301,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12180,7 +12314,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -12220,7 +12354,7 @@ type InputNotes struct {
 
 func (x *InputNotes) Reset() {
 	*x = InputNotes{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12232,7 +12366,7 @@ func (x *InputNotes) String() string {
 func (*InputNotes) ProtoMessage() {}
 
 func (x *InputNotes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12245,7 +12379,7 @@ func (x *InputNotes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputNotes.ProtoReflect.Descriptor instead.
 func (*InputNotes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *InputNotes) GetMarks() []*Mark {
@@ -12311,7 +12445,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12323,7 +12457,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12336,7 +12470,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Mark) GetRef() string {
@@ -12401,7 +12535,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12413,7 +12547,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12426,7 +12560,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Previous) GetOwner() string {
@@ -12621,7 +12755,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12633,7 +12767,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12646,7 +12780,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Lease) GetKey() string {
@@ -13123,7 +13257,7 @@ type Rounds struct {
 
 func (x *Rounds) Reset() {
 	*x = Rounds{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13135,7 +13269,7 @@ func (x *Rounds) String() string {
 func (*Rounds) ProtoMessage() {}
 
 func (x *Rounds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13148,7 +13282,7 @@ func (x *Rounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rounds.ProtoReflect.Descriptor instead.
 func (*Rounds) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Rounds) GetCount() uint32 {
@@ -13215,7 +13349,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13227,7 +13361,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13240,7 +13374,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Lineage) GetEvent() TriggerEvent {
@@ -13472,7 +13606,7 @@ type InputGaps struct {
 
 func (x *InputGaps) Reset() {
 	*x = InputGaps{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13484,7 +13618,7 @@ func (x *InputGaps) String() string {
 func (*InputGaps) ProtoMessage() {}
 
 func (x *InputGaps) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13497,7 +13631,7 @@ func (x *InputGaps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputGaps.ProtoReflect.Descriptor instead.
 func (*InputGaps) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *InputGaps) GetGone() uint64 {
@@ -13563,7 +13697,7 @@ type PatternRuns struct {
 
 func (x *PatternRuns) Reset() {
 	*x = PatternRuns{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13575,7 +13709,7 @@ func (x *PatternRuns) String() string {
 func (*PatternRuns) ProtoMessage() {}
 
 func (x *PatternRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13588,7 +13722,7 @@ func (x *PatternRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRuns.ProtoReflect.Descriptor instead.
 func (*PatternRuns) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *PatternRuns) GetPattern() string {
@@ -13635,7 +13769,7 @@ type PatternRun struct {
 
 func (x *PatternRun) Reset() {
 	*x = PatternRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13647,7 +13781,7 @@ func (x *PatternRun) String() string {
 func (*PatternRun) ProtoMessage() {}
 
 func (x *PatternRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13660,7 +13794,7 @@ func (x *PatternRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRun.ProtoReflect.Descriptor instead.
 func (*PatternRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PatternRun) GetFromPos() uint64 {
@@ -13734,7 +13868,7 @@ type Ancestry struct {
 
 func (x *Ancestry) Reset() {
 	*x = Ancestry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13746,7 +13880,7 @@ func (x *Ancestry) String() string {
 func (*Ancestry) ProtoMessage() {}
 
 func (x *Ancestry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13759,7 +13893,7 @@ func (x *Ancestry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestry.ProtoReflect.Descriptor instead.
 func (*Ancestry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Ancestry) GetRef() string {
@@ -13814,7 +13948,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13826,7 +13960,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13839,7 +13973,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Ended) GetKey() string {
@@ -13929,7 +14063,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13941,7 +14075,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13954,7 +14088,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Loop) GetId() string {
@@ -14143,7 +14277,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14155,7 +14289,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14168,7 +14302,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -14310,7 +14444,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14322,7 +14456,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14335,7 +14469,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Kept) GetId() string {
@@ -14500,7 +14634,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14512,7 +14646,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14525,7 +14659,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -14737,7 +14871,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14749,7 +14883,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14762,7 +14896,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Node) GetId() string {
@@ -14862,7 +14996,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14874,7 +15008,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14887,7 +15021,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -14953,7 +15087,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14965,7 +15099,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14978,7 +15112,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -15133,7 +15267,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15145,7 +15279,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15158,7 +15292,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -15299,7 +15433,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15311,7 +15445,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15324,7 +15458,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Usage) GetPattern() string {
@@ -15405,7 +15539,7 @@ type DaySeries struct {
 
 func (x *DaySeries) Reset() {
 	*x = DaySeries{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15417,7 +15551,7 @@ func (x *DaySeries) String() string {
 func (*DaySeries) ProtoMessage() {}
 
 func (x *DaySeries) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15430,7 +15564,7 @@ func (x *DaySeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaySeries.ProtoReflect.Descriptor instead.
 func (*DaySeries) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *DaySeries) GetPattern() string {
@@ -15487,7 +15621,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15499,7 +15633,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15512,7 +15646,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -15547,7 +15681,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15559,7 +15693,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15572,7 +15706,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -15607,7 +15741,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15619,7 +15753,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15632,7 +15766,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -15722,7 +15856,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15734,7 +15868,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15747,7 +15881,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -15912,7 +16046,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15924,7 +16058,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15937,7 +16071,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Steered) GetId() string {
@@ -16001,7 +16135,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16013,7 +16147,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16026,7 +16160,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -16194,7 +16328,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16206,7 +16340,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16219,7 +16353,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -16817,7 +16951,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16829,7 +16963,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16842,7 +16976,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -16990,7 +17124,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17002,7 +17136,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17015,7 +17149,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Need) GetKey() string {
@@ -17050,7 +17184,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17062,7 +17196,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17075,7 +17209,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -17113,7 +17247,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17125,7 +17259,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17138,7 +17272,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -17215,7 +17349,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17227,7 +17361,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17240,7 +17374,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *BoardHead) GetName() string {
@@ -17469,7 +17603,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17481,7 +17615,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17494,7 +17628,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Execution) GetId() string {
@@ -17559,7 +17693,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17571,7 +17705,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17584,7 +17718,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -17643,7 +17777,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17655,7 +17789,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17668,7 +17802,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -17817,7 +17951,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17829,7 +17963,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17842,7 +17976,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -17884,7 +18018,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17896,7 +18030,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17909,7 +18043,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -17937,7 +18071,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17949,7 +18083,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17962,7 +18096,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -18055,7 +18189,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18067,7 +18201,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18080,7 +18214,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -18574,7 +18708,7 @@ func (x *SnapshotRecord) GetExpirySweep() *ExpirySweep {
 	return nil
 }
 
-func (x *SnapshotRecord) GetGroupRule() *GroupRule {
+func (x *SnapshotRecord) GetGroupRule() *QueueRule {
 	if x != nil {
 		if x, ok := x.Record.(*SnapshotRecord_GroupRule); ok {
 			return x.GroupRule
@@ -18825,7 +18959,7 @@ type SnapshotRecord_ExpirySweep struct {
 }
 
 type SnapshotRecord_GroupRule struct {
-	GroupRule *GroupRule `protobuf:"bytes,98,opt,name=group_rule,json=groupRule,proto3,oneof"`
+	GroupRule *QueueRule `protobuf:"bytes,98,opt,name=group_rule,json=groupRule,proto3,oneof"`
 }
 
 type SnapshotRecord_LeaseScope struct {
@@ -18962,7 +19096,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18974,7 +19108,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18987,7 +19121,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Job) GetId() uint64 {
@@ -19031,7 +19165,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[145]
+	mi := &file_fsm_pb_board_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19043,7 +19177,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[145]
+	mi := &file_fsm_pb_board_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19056,7 +19190,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{145}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Floor) GetKey() string {
@@ -19091,7 +19225,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[146]
+	mi := &file_fsm_pb_board_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19103,7 +19237,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[146]
+	mi := &file_fsm_pb_board_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19116,7 +19250,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{146}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -19145,7 +19279,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[147]
+	mi := &file_fsm_pb_board_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19157,7 +19291,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[147]
+	mi := &file_fsm_pb_board_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19170,7 +19304,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{147}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -19785,7 +19919,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys\"8\n" +
 	"\tGroupTurn\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
-	"\tsince_pos\x18\x02 \x01(\x04R\bsincePos\"\xf4\x03\n" +
+	"\tsince_pos\x18\x02 \x01(\x04R\bsincePos\"\xb8\x04\n" +
 	"\bQueueSet\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\x06paused\x18\x02 \x01(\bH\x00R\x06paused\x88\x01\x01\x12$\n" +
@@ -19800,7 +19934,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rreset_budgets\x18\n" +
 	" \x03(\v2\x1f.raftboard.board.v1.QueueBudgetR\fresetBudgets\x12\"\n" +
 	"\n" +
-	"if_version\x18\v \x01(\x04H\x04R\tifVersion\x88\x01\x01B\t\n" +
+	"if_version\x18\v \x01(\x04H\x04R\tifVersion\x88\x01\x01\x12\x12\n" +
+	"\x04each\x18\f \x01(\bR\x04each\x12\x14\n" +
+	"\x05group\x18\r \x01(\tR\x05group\x12\x18\n" +
+	"\ainherit\x18\x0e \x01(\bR\ainheritB\t\n" +
 	"\a_pausedB\x0e\n" +
 	"\f_max_runningB\a\n" +
 	"\x05_openB\a\n" +
@@ -19808,7 +19945,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\v_if_version\"3\n" +
 	"\x04Rate\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x15\n" +
-	"\x06per_ms\x18\x02 \x01(\x03R\x05perMs\"\xa0\x03\n" +
+	"\x06per_ms\x18\x02 \x01(\x03R\x05perMs\"\xb4\x04\n" +
 	"\tQueueRule\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x1f\n" +
@@ -19824,7 +19961,19 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x03(\v2\x1a.raftboard.board.v1.GrantsR\x06grants\x12\x12\n" +
 	"\x04fair\x18\v \x01(\bR\x04fair\x126\n" +
 	"\abudgets\x18\f \x03(\v2\x1c.raftboard.board.v1.SpendingR\abudgets\x12\x17\n" +
-	"\aset_rev\x18\r \x01(\x04R\x06setRev\"]\n" +
+	"\aset_rev\x18\r \x01(\x04R\x06setRev\x122\n" +
+	"\x04each\x18\x0e \x01(\v2\x1e.raftboard.board.v1.EachLimitsR\x04each\x12\x17\n" +
+	"\aeach_of\x18\x0f \x01(\tR\x06eachOf\x12\x14\n" +
+	"\x05group\x18\x10 \x01(\tR\x05group\x12/\n" +
+	"\x03own\x18\x11 \x01(\v2\x1d.raftboard.board.v1.OwnLimitsR\x03own\"\xdc\x01\n" +
+	"\n" +
+	"EachLimits\x12\x1f\n" +
+	"\vmax_running\x18\x01 \x01(\rR\n" +
+	"maxRunning\x12,\n" +
+	"\x04rate\x18\x02 \x01(\v2\x18.raftboard.board.v1.RateR\x04rate\x126\n" +
+	"\abudgets\x18\x03 \x03(\v2\x1c.raftboard.board.v1.SpendingR\abudgets\x12\x1c\n" +
+	"\toverrides\x18\x04 \x01(\x04R\toverrides\x12)\n" +
+	"\x10budget_overrides\x18\x05 \x01(\x04R\x0fbudgetOverrides\"]\n" +
 	"\vQueueBudget\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\x05limit\x18\x02 \x01(\x01H\x00R\x05limit\x88\x01\x01\x12\x15\n" +
@@ -21032,7 +21181,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"asked_keys\x18_ \x01(\v2\x1d.raftboard.board.v1.AskedKeysH\x00R\taskedKeys\x12D\n" +
 	"\fexpiry_sweep\x18a \x01(\v2\x1f.raftboard.board.v1.ExpirySweepH\x00R\vexpirySweep\x12>\n" +
 	"\n" +
-	"group_rule\x18b \x01(\v2\x1d.raftboard.board.v1.GroupRuleH\x00R\tgroupRule\x12A\n" +
+	"group_rule\x18b \x01(\v2\x1d.raftboard.board.v1.QueueRuleH\x00R\tgroupRule\x12A\n" +
 	"\vlease_scope\x18c \x01(\v2\x1e.raftboard.board.v1.LeaseScopeH\x00R\n" +
 	"leaseScope\x127\n" +
 	"\x05piece\x18e \x01(\v2\x1f.raftboard.board.v1.StoredPieceH\x00R\x05piece\x12\x12\n" +
@@ -21319,7 +21468,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 19)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 148)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -21407,168 +21556,169 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*QueueSet)(nil),         // 83: raftboard.board.v1.QueueSet
 	(*Rate)(nil),             // 84: raftboard.board.v1.Rate
 	(*QueueRule)(nil),        // 85: raftboard.board.v1.QueueRule
-	(*QueueBudget)(nil),      // 86: raftboard.board.v1.QueueBudget
-	(*Spending)(nil),         // 87: raftboard.board.v1.Spending
-	(*Spent)(nil),            // 88: raftboard.board.v1.Spent
-	(*Grants)(nil),           // 89: raftboard.board.v1.Grants
-	(*Retried)(nil),          // 90: raftboard.board.v1.Retried
-	(*TriggerAdd)(nil),       // 91: raftboard.board.v1.TriggerAdd
-	(*TriggerRemove)(nil),    // 92: raftboard.board.v1.TriggerRemove
-	(*Trigger)(nil),          // 93: raftboard.board.v1.Trigger
-	(*Stall)(nil),            // 94: raftboard.board.v1.Stall
-	(*StallNotices)(nil),     // 95: raftboard.board.v1.StallNotices
-	(*Firing)(nil),           // 96: raftboard.board.v1.Firing
-	(*LockPaths)(nil),        // 97: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 98: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 99: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 100: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 101: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 102: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 103: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 104: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 105: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 106: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 107: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 108: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 109: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 110: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 111: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 112: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 113: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 114: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 115: raftboard.board.v1.Namespace
-	(*ExpirySweep)(nil),      // 116: raftboard.board.v1.ExpirySweep
-	(*BoardSettings)(nil),    // 117: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 118: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 119: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 120: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 121: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 122: raftboard.board.v1.ReadPair
-	(*InputNotes)(nil),       // 123: raftboard.board.v1.InputNotes
-	(*Mark)(nil),             // 124: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 125: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 126: raftboard.board.v1.Lease
-	(*Rounds)(nil),           // 127: raftboard.board.v1.Rounds
-	(*Lineage)(nil),          // 128: raftboard.board.v1.Lineage
-	(*InputGaps)(nil),        // 129: raftboard.board.v1.InputGaps
-	(*PatternRuns)(nil),      // 130: raftboard.board.v1.PatternRuns
-	(*PatternRun)(nil),       // 131: raftboard.board.v1.PatternRun
-	(*Ancestry)(nil),         // 132: raftboard.board.v1.Ancestry
-	(*Ended)(nil),            // 133: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 134: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 135: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 136: raftboard.board.v1.Kept
-	(*Event)(nil),            // 137: raftboard.board.v1.Event
-	(*Node)(nil),             // 138: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 139: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 140: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 141: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 142: raftboard.board.v1.Usage
-	(*DaySeries)(nil),        // 143: raftboard.board.v1.DaySeries
-	(*Removed)(nil),          // 144: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 145: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 146: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 147: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 148: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 149: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 150: raftboard.board.v1.Result
-	(*Tally)(nil),            // 151: raftboard.board.v1.Tally
-	(*Need)(nil),             // 152: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 153: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 154: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 155: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 156: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 157: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 158: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 159: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 160: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 161: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 162: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 163: raftboard.board.v1.Job
-	(*Floor)(nil),            // 164: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 165: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 166: raftboard.board.v1.Wording
-	(*JobRights)(nil),        // 167: raftboard.board.v1.JobRights
-	(*Report)(nil),           // 168: raftboard.board.v1.Report
-	(*Stripped)(nil),         // 169: raftboard.board.v1.Stripped
-	(*Post)(nil),             // 170: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 171: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 172: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 173: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 174: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 175: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 176: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 177: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 178: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 179: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 180: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 181: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 182: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 183: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 184: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 185: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 186: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 187: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 188: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 189: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 190: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 191: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 192: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 193: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 194: raftboard.board.v1.AttachmentSweep
-	(*StoreSteps)(nil),       // 195: raftboard.board.v1.StoreSteps
-	(*AddCounts)(nil),        // 196: raftboard.board.v1.AddCounts
-	(*ScheduleDue)(nil),      // 197: raftboard.board.v1.ScheduleDue
-	(*WaitFor)(nil),          // 198: raftboard.board.v1.WaitFor
-	(*RepeatChildren)(nil),   // 199: raftboard.board.v1.RepeatChildren
-	(*LendBudget)(nil),       // 200: raftboard.board.v1.LendBudget
-	(*Erase)(nil),            // 201: raftboard.board.v1.Erase
-	(*Scrub)(nil),            // 202: raftboard.board.v1.Scrub
-	(*ScopeLease)(nil),       // 203: raftboard.board.v1.ScopeLease
-	(*Emit)(nil),             // 204: raftboard.board.v1.Emit
-	(*Process)(nil),          // 205: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 206: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 207: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 208: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 209: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 210: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 211: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 212: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 213: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 214: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 215: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 216: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 217: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 218: raftboard.board.v1.Watermark
-	(*File)(nil),             // 219: raftboard.board.v1.File
-	(*FileChange)(nil),       // 220: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 221: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 222: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 223: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 224: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 225: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 226: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 227: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 228: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 229: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 230: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 231: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 232: raftboard.board.v1.Awaited
-	(*AskedKeys)(nil),        // 233: raftboard.board.v1.AskedKeys
-	(*GroupRule)(nil),        // 234: raftboard.board.v1.GroupRule
-	(*LeaseScope)(nil),       // 235: raftboard.board.v1.LeaseScope
-	(*StoredPiece)(nil),      // 236: raftboard.board.v1.StoredPiece
+	(*EachLimits)(nil),       // 86: raftboard.board.v1.EachLimits
+	(*QueueBudget)(nil),      // 87: raftboard.board.v1.QueueBudget
+	(*Spending)(nil),         // 88: raftboard.board.v1.Spending
+	(*Spent)(nil),            // 89: raftboard.board.v1.Spent
+	(*Grants)(nil),           // 90: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 91: raftboard.board.v1.Retried
+	(*TriggerAdd)(nil),       // 92: raftboard.board.v1.TriggerAdd
+	(*TriggerRemove)(nil),    // 93: raftboard.board.v1.TriggerRemove
+	(*Trigger)(nil),          // 94: raftboard.board.v1.Trigger
+	(*Stall)(nil),            // 95: raftboard.board.v1.Stall
+	(*StallNotices)(nil),     // 96: raftboard.board.v1.StallNotices
+	(*Firing)(nil),           // 97: raftboard.board.v1.Firing
+	(*LockPaths)(nil),        // 98: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 99: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 100: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 101: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 102: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 103: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 104: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 105: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 106: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 107: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 108: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 109: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 110: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 111: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 112: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 113: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 114: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 115: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 116: raftboard.board.v1.Namespace
+	(*ExpirySweep)(nil),      // 117: raftboard.board.v1.ExpirySweep
+	(*BoardSettings)(nil),    // 118: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 119: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 120: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 121: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 122: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 123: raftboard.board.v1.ReadPair
+	(*InputNotes)(nil),       // 124: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 125: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 126: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 127: raftboard.board.v1.Lease
+	(*Rounds)(nil),           // 128: raftboard.board.v1.Rounds
+	(*Lineage)(nil),          // 129: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 130: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 131: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 132: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 133: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 134: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 135: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 136: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 137: raftboard.board.v1.Kept
+	(*Event)(nil),            // 138: raftboard.board.v1.Event
+	(*Node)(nil),             // 139: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 140: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 141: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 142: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 143: raftboard.board.v1.Usage
+	(*DaySeries)(nil),        // 144: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 145: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 146: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 147: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 148: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 149: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 150: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 151: raftboard.board.v1.Result
+	(*Tally)(nil),            // 152: raftboard.board.v1.Tally
+	(*Need)(nil),             // 153: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 154: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 155: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 156: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 157: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 158: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 159: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 160: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 161: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 162: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 163: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 164: raftboard.board.v1.Job
+	(*Floor)(nil),            // 165: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 166: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 167: raftboard.board.v1.Wording
+	(*JobRights)(nil),        // 168: raftboard.board.v1.JobRights
+	(*Report)(nil),           // 169: raftboard.board.v1.Report
+	(*Stripped)(nil),         // 170: raftboard.board.v1.Stripped
+	(*Post)(nil),             // 171: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 172: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 173: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 174: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 175: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 176: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 177: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 178: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 179: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 180: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 181: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 182: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 183: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 184: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 185: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 186: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 187: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 188: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 189: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 190: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 191: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 192: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 193: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 194: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 195: raftboard.board.v1.AttachmentSweep
+	(*StoreSteps)(nil),       // 196: raftboard.board.v1.StoreSteps
+	(*AddCounts)(nil),        // 197: raftboard.board.v1.AddCounts
+	(*ScheduleDue)(nil),      // 198: raftboard.board.v1.ScheduleDue
+	(*WaitFor)(nil),          // 199: raftboard.board.v1.WaitFor
+	(*RepeatChildren)(nil),   // 200: raftboard.board.v1.RepeatChildren
+	(*LendBudget)(nil),       // 201: raftboard.board.v1.LendBudget
+	(*Erase)(nil),            // 202: raftboard.board.v1.Erase
+	(*Scrub)(nil),            // 203: raftboard.board.v1.Scrub
+	(*ScopeLease)(nil),       // 204: raftboard.board.v1.ScopeLease
+	(*Emit)(nil),             // 205: raftboard.board.v1.Emit
+	(*Process)(nil),          // 206: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 207: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 208: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 209: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 210: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 211: raftboard.board.v1.Count
+	(*OwnLimits)(nil),        // 212: raftboard.board.v1.OwnLimits
+	(*Schedule)(nil),         // 213: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 214: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 215: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 216: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 217: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 218: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 219: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 220: raftboard.board.v1.Watermark
+	(*File)(nil),             // 221: raftboard.board.v1.File
+	(*FileChange)(nil),       // 222: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 223: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 224: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 225: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 226: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 227: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 228: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 229: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 230: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 231: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 232: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 233: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 234: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 235: raftboard.board.v1.AskedKeys
+	(*LeaseScope)(nil),       // 236: raftboard.board.v1.LeaseScope
+	(*StoredPiece)(nil),      // 237: raftboard.board.v1.StoredPiece
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
-	167, // 1: raftboard.board.v1.Actor.job:type_name -> raftboard.board.v1.JobRights
+	168, // 1: raftboard.board.v1.Actor.job:type_name -> raftboard.board.v1.JobRights
 	0,   // 2: raftboard.board.v1.Credential.roles:type_name -> raftboard.board.v1.Role
 	21,  // 3: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
 	23,  // 4: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	19,  // 5: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	25,  // 6: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	168, // 7: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
-	169, // 8: raftboard.board.v1.Command.stripped:type_name -> raftboard.board.v1.Stripped
+	169, // 7: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	170, // 8: raftboard.board.v1.Command.stripped:type_name -> raftboard.board.v1.Stripped
 	24,  // 9: raftboard.board.v1.Command.trace:type_name -> raftboard.board.v1.TraceContext
 	26,  // 10: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
 	27,  // 11: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
@@ -21610,73 +21760,73 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	62,  // 47: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
 	72,  // 48: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
 	75,  // 49: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	100, // 50: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	104, // 51: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	105, // 52: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	106, // 53: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	107, // 54: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	108, // 55: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	109, // 56: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	110, // 57: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	111, // 58: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	170, // 59: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	171, // 60: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	172, // 61: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	173, // 62: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	174, // 63: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	175, // 64: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	176, // 65: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	177, // 66: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	178, // 67: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	179, // 68: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	180, // 69: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	181, // 70: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	182, // 71: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	183, // 72: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	184, // 73: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	185, // 74: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	186, // 75: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	187, // 76: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	188, // 77: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	101, // 50: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	105, // 51: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	106, // 52: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	107, // 53: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	108, // 54: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	109, // 55: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	110, // 56: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	111, // 57: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	112, // 58: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	171, // 59: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	172, // 60: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	173, // 61: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	174, // 62: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	175, // 63: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	176, // 64: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	177, // 65: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	178, // 66: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	179, // 67: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	180, // 68: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	181, // 69: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	182, // 70: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	183, // 71: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	184, // 72: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	185, // 73: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	186, // 74: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	187, // 75: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	188, // 76: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	189, // 77: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	78,  // 78: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	79,  // 79: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	80,  // 80: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	83,  // 81: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	97,  // 82: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	98,  // 83: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	189, // 84: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	98,  // 82: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	99,  // 83: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	190, // 84: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	67,  // 85: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	91,  // 86: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
-	92,  // 87: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	168, // 88: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	190, // 89: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	191, // 90: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	192, // 91: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	193, // 92: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	194, // 93: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	195, // 94: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	196, // 95: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
-	197, // 96: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
-	198, // 97: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
-	199, // 98: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
-	200, // 99: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
-	201, // 100: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
-	202, // 101: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
-	203, // 102: raftboard.board.v1.Command.scope_lease:type_name -> raftboard.board.v1.ScopeLease
-	204, // 103: raftboard.board.v1.Command.emit:type_name -> raftboard.board.v1.Emit
-	138, // 104: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	92,  // 86: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	93,  // 87: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	169, // 88: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	191, // 89: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	192, // 90: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	193, // 91: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	194, // 92: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	195, // 93: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	196, // 94: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	197, // 95: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
+	198, // 96: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
+	199, // 97: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
+	200, // 98: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
+	201, // 99: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
+	202, // 100: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
+	203, // 101: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
+	204, // 102: raftboard.board.v1.Command.scope_lease:type_name -> raftboard.board.v1.ScopeLease
+	205, // 103: raftboard.board.v1.Command.emit:type_name -> raftboard.board.v1.Emit
+	139, // 104: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	20,  // 105: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	117, // 106: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	117, // 107: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	205, // 108: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	118, // 106: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	118, // 107: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	206, // 108: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
 	45,  // 109: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
 	46,  // 110: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 111: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 112: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	206, // 113: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	207, // 113: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
 	46,  // 114: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 115: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	206, // 116: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	207, // 116: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
 	53,  // 117: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
 	46,  // 118: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
 	49,  // 119: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
@@ -21686,34 +21836,34 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	64,  // 123: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
 	65,  // 124: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	66,  // 125: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	107, // 126: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	170, // 127: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	178, // 128: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	179, // 129: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	180, // 130: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	181, // 131: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	182, // 132: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	183, // 133: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	190, // 134: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	191, // 135: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	108, // 126: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	171, // 127: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	179, // 128: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	180, // 129: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	181, // 130: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	182, // 131: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	183, // 132: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	184, // 133: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	191, // 134: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	192, // 135: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
 	52,  // 136: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	54,  // 137: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	58,  // 138: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	207, // 139: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	208, // 139: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
 	61,  // 140: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	206, // 141: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	208, // 142: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	207, // 141: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	209, // 142: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
 	68,  // 143: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
 	65,  // 144: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
 	66,  // 145: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
 	64,  // 146: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
 	61,  // 147: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	195, // 148: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	204, // 149: raftboard.board.v1.WorkStep.emit:type_name -> raftboard.board.v1.Emit
+	196, // 148: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	205, // 149: raftboard.board.v1.WorkStep.emit:type_name -> raftboard.board.v1.Emit
 	73,  // 150: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	74,  // 151: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
 	46,  // 152: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	206, // 153: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	207, // 153: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 154: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 155: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
 	16,  // 156: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
@@ -21722,177 +21872,181 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	76,  // 159: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
 	81,  // 160: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
 	81,  // 161: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	209, // 162: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	210, // 162: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
 	84,  // 163: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	86,  // 164: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	210, // 165: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	86,  // 166: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
+	87,  // 164: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	211, // 165: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	87,  // 166: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
 	84,  // 167: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	89,  // 168: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	87,  // 169: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	86,  // 170: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	88,  // 171: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 172: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	211, // 173: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 174: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	94,  // 175: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	211, // 176: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	212, // 177: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	95,  // 178: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	93,  // 179: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	206, // 180: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	128, // 181: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	46,  // 182: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	101, // 183: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	102, // 184: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	103, // 185: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	46,  // 186: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	103, // 187: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 188: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 189: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	102, // 190: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	103, // 191: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 192: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	115, // 193: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	213, // 194: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 195: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	46,  // 196: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	206, // 197: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	121, // 198: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	124, // 199: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	129, // 200: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	119, // 201: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 202: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 203: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 204: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	125, // 205: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	90,  // 206: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	128, // 207: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	214, // 208: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	127, // 209: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 210: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	129, // 211: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	17,  // 212: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	131, // 213: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 214: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 215: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	133, // 216: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	205, // 217: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	60,  // 218: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 219: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	186, // 220: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	97,  // 221: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 222: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 223: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 224: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 225: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 226: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 227: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	139, // 228: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	138, // 229: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	20,  // 230: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	74,  // 231: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	143, // 232: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	146, // 233: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	145, // 234: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	18,  // 235: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	23,  // 236: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	125, // 237: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	151, // 238: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 239: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 240: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	166, // 241: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	125, // 242: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	149, // 243: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	133, // 244: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	153, // 245: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	150, // 246: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 247: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	151, // 248: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	152, // 249: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	133, // 250: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 251: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	90,  // 252: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	99,  // 253: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	206, // 254: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	124, // 255: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	123, // 256: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	215, // 257: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	77,  // 258: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
-	24,  // 259: raftboard.board.v1.Result.trace:type_name -> raftboard.board.v1.TraceContext
-	12,  // 260: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 261: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	140, // 262: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	117, // 263: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	141, // 264: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	216, // 265: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	112, // 266: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	113, // 267: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 268: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 269: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	161, // 270: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	155, // 271: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	118, // 272: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	126, // 273: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	134, // 274: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	136, // 275: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	137, // 276: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	160, // 277: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	165, // 278: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	159, // 279: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	119, // 280: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	120, // 281: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	122, // 282: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	142, // 283: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	164, // 284: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	41,  // 285: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	112, // 286: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	113, // 287: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	114, // 288: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	158, // 289: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	157, // 290: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	112, // 291: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	156, // 292: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	135, // 293: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	217, // 294: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	218, // 295: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	219, // 296: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	220, // 297: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	221, // 298: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	222, // 299: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	163, // 300: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	118, // 301: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	144, // 302: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	85,  // 303: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	147, // 304: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	148, // 305: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	93,  // 306: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	96,  // 307: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	223, // 308: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	224, // 309: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	225, // 310: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	226, // 311: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	227, // 312: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	228, // 313: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	229, // 314: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	130, // 315: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	132, // 316: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	82,  // 317: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	230, // 318: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	231, // 319: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	232, // 320: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	233, // 321: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	116, // 322: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
-	234, // 323: raftboard.board.v1.SnapshotRecord.group_rule:type_name -> raftboard.board.v1.GroupRule
-	235, // 324: raftboard.board.v1.SnapshotRecord.lease_scope:type_name -> raftboard.board.v1.LeaseScope
-	236, // 325: raftboard.board.v1.SnapshotRecord.piece:type_name -> raftboard.board.v1.StoredPiece
-	23,  // 326: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	140, // 327: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	328, // [328:328] is the sub-list for method output_type
-	328, // [328:328] is the sub-list for method input_type
-	328, // [328:328] is the sub-list for extension type_name
-	328, // [328:328] is the sub-list for extension extendee
-	0,   // [0:328] is the sub-list for field type_name
+	90,  // 168: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	88,  // 169: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	86,  // 170: raftboard.board.v1.QueueRule.each:type_name -> raftboard.board.v1.EachLimits
+	212, // 171: raftboard.board.v1.QueueRule.own:type_name -> raftboard.board.v1.OwnLimits
+	84,  // 172: raftboard.board.v1.EachLimits.rate:type_name -> raftboard.board.v1.Rate
+	88,  // 173: raftboard.board.v1.EachLimits.budgets:type_name -> raftboard.board.v1.Spending
+	87,  // 174: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	89,  // 175: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 176: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	213, // 177: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 178: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	95,  // 179: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	213, // 180: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	214, // 181: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	96,  // 182: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	94,  // 183: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	207, // 184: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	129, // 185: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	46,  // 186: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	102, // 187: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	103, // 188: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	104, // 189: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	46,  // 190: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	104, // 191: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 192: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 193: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	103, // 194: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	104, // 195: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 196: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	116, // 197: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	215, // 198: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 199: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	46,  // 200: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	207, // 201: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	122, // 202: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	125, // 203: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	130, // 204: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	120, // 205: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 206: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 207: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 208: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	126, // 209: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	91,  // 210: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	129, // 211: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	216, // 212: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	128, // 213: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 214: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	130, // 215: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	17,  // 216: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	132, // 217: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 218: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 219: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	134, // 220: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	206, // 221: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	60,  // 222: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 223: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	187, // 224: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	98,  // 225: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 226: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 227: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 228: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 229: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 230: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 231: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	140, // 232: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	139, // 233: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	20,  // 234: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	74,  // 235: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	144, // 236: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	147, // 237: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	146, // 238: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	18,  // 239: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	23,  // 240: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	126, // 241: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	152, // 242: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 243: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 244: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	167, // 245: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	126, // 246: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	150, // 247: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	134, // 248: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	154, // 249: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	151, // 250: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 251: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	152, // 252: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	153, // 253: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	134, // 254: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 255: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	91,  // 256: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	100, // 257: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	207, // 258: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	125, // 259: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	124, // 260: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	217, // 261: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	77,  // 262: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
+	24,  // 263: raftboard.board.v1.Result.trace:type_name -> raftboard.board.v1.TraceContext
+	12,  // 264: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 265: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	141, // 266: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	118, // 267: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	142, // 268: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	218, // 269: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	113, // 270: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	114, // 271: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 272: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 273: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	162, // 274: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	156, // 275: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	119, // 276: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	127, // 277: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	135, // 278: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	137, // 279: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	138, // 280: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	161, // 281: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	166, // 282: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	160, // 283: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	120, // 284: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	121, // 285: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	123, // 286: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	143, // 287: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	165, // 288: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	41,  // 289: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	113, // 290: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	114, // 291: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	115, // 292: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	159, // 293: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	158, // 294: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	113, // 295: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	157, // 296: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	136, // 297: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	219, // 298: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	220, // 299: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	221, // 300: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	222, // 301: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	223, // 302: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	224, // 303: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	164, // 304: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	119, // 305: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	145, // 306: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	85,  // 307: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	148, // 308: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	149, // 309: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	94,  // 310: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	97,  // 311: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	225, // 312: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	226, // 313: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	227, // 314: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	228, // 315: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	229, // 316: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	230, // 317: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	231, // 318: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	131, // 319: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	133, // 320: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	82,  // 321: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	232, // 322: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	233, // 323: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	234, // 324: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	235, // 325: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	117, // 326: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
+	85,  // 327: raftboard.board.v1.SnapshotRecord.group_rule:type_name -> raftboard.board.v1.QueueRule
+	236, // 328: raftboard.board.v1.SnapshotRecord.lease_scope:type_name -> raftboard.board.v1.LeaseScope
+	237, // 329: raftboard.board.v1.SnapshotRecord.piece:type_name -> raftboard.board.v1.StoredPiece
+	23,  // 330: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	141, // 331: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	332, // [332:332] is the sub-list for method output_type
+	332, // [332:332] is the sub-list for method input_type
+	332, // [332:332] is the sub-list for extension type_name
+	332, // [332:332] is the sub-list for extension extendee
+	0,   // [0:332] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -22052,19 +22206,19 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[54].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[67].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[72].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[78].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[85].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[68].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[73].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[79].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[86].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[87].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[91].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[96].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[98].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[107].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[131].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[143].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[90].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[92].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[97].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[99].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[108].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[132].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[144].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -22128,7 +22282,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      19,
-			NumMessages:   148,
+			NumMessages:   149,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

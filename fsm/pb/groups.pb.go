@@ -23,28 +23,31 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// GroupRule is what a board keeps for one group of a rule.
-type GroupRule struct {
+// OwnLimits names the settings in which a group does not follow QueueRule.each. Their values are in the group's rule.
+type OwnLimits struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	MaxRunning    bool                   `protobuf:"varint,1,opt,name=max_running,json=maxRunning,proto3" json:"max_running,omitempty"`
+	Rate          bool                   `protobuf:"varint,2,opt,name=rate,proto3" json:"rate,omitempty"`
+	Budgets       []*BudgetName          `protobuf:"bytes,3,rep,name=budgets,proto3" json:"budgets,omitempty"`             // the group is exempt from one that its rule does not have
+	PerJob        []string               `protobuf:"bytes,4,rep,name=per_job,json=perJob,proto3" json:"per_job,omitempty"` // the names of counts
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *GroupRule) Reset() {
-	*x = GroupRule{}
+func (x *OwnLimits) Reset() {
+	*x = OwnLimits{}
 	mi := &file_fsm_pb_groups_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *GroupRule) String() string {
+func (x *OwnLimits) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*GroupRule) ProtoMessage() {}
+func (*OwnLimits) ProtoMessage() {}
 
-func (x *GroupRule) ProtoReflect() protoreflect.Message {
+func (x *OwnLimits) ProtoReflect() protoreflect.Message {
 	mi := &file_fsm_pb_groups_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -56,25 +59,107 @@ func (x *GroupRule) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use GroupRule.ProtoReflect.Descriptor instead.
-func (*GroupRule) Descriptor() ([]byte, []int) {
+// Deprecated: Use OwnLimits.ProtoReflect.Descriptor instead.
+func (*OwnLimits) Descriptor() ([]byte, []int) {
 	return file_fsm_pb_groups_proto_rawDescGZIP(), []int{0}
 }
 
-func (x *GroupRule) GetId() string {
+func (x *OwnLimits) GetMaxRunning() bool {
 	if x != nil {
-		return x.Id
+		return x.MaxRunning
+	}
+	return false
+}
+
+func (x *OwnLimits) GetRate() bool {
+	if x != nil {
+		return x.Rate
+	}
+	return false
+}
+
+func (x *OwnLimits) GetBudgets() []*BudgetName {
+	if x != nil {
+		return x.Budgets
+	}
+	return nil
+}
+
+func (x *OwnLimits) GetPerJob() []string {
+	if x != nil {
+		return x.PerJob
+	}
+	return nil
+}
+
+// BudgetName tells one budget of a rule from the others.
+type BudgetName struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	PerMs         int64                  `protobuf:"varint,2,opt,name=per_ms,json=perMs,proto3" json:"per_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BudgetName) Reset() {
+	*x = BudgetName{}
+	mi := &file_fsm_pb_groups_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BudgetName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BudgetName) ProtoMessage() {}
+
+func (x *BudgetName) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_groups_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BudgetName.ProtoReflect.Descriptor instead.
+func (*BudgetName) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_groups_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *BudgetName) GetName() string {
+	if x != nil {
+		return x.Name
 	}
 	return ""
+}
+
+func (x *BudgetName) GetPerMs() int64 {
+	if x != nil {
+		return x.PerMs
+	}
+	return 0
 }
 
 var File_fsm_pb_groups_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_groups_proto_rawDesc = "" +
 	"\n" +
-	"\x13fsm/pb/groups.proto\x12\x12raftboard.board.v1\"\x1b\n" +
-	"\tGroupRule\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02idB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\x13fsm/pb/groups.proto\x12\x12raftboard.board.v1\"\x93\x01\n" +
+	"\tOwnLimits\x12\x1f\n" +
+	"\vmax_running\x18\x01 \x01(\bR\n" +
+	"maxRunning\x12\x12\n" +
+	"\x04rate\x18\x02 \x01(\bR\x04rate\x128\n" +
+	"\abudgets\x18\x03 \x03(\v2\x1e.raftboard.board.v1.BudgetNameR\abudgets\x12\x17\n" +
+	"\aper_job\x18\x04 \x03(\tR\x06perJob\"7\n" +
+	"\n" +
+	"BudgetName\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x15\n" +
+	"\x06per_ms\x18\x02 \x01(\x03R\x05perMsB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_groups_proto_rawDescOnce sync.Once
@@ -88,16 +173,18 @@ func file_fsm_pb_groups_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_groups_proto_rawDescData
 }
 
-var file_fsm_pb_groups_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
+var file_fsm_pb_groups_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
 var file_fsm_pb_groups_proto_goTypes = []any{
-	(*GroupRule)(nil), // 0: raftboard.board.v1.GroupRule
+	(*OwnLimits)(nil),  // 0: raftboard.board.v1.OwnLimits
+	(*BudgetName)(nil), // 1: raftboard.board.v1.BudgetName
 }
 var file_fsm_pb_groups_proto_depIdxs = []int32{
-	0, // [0:0] is the sub-list for method output_type
-	0, // [0:0] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	1, // 0: raftboard.board.v1.OwnLimits.budgets:type_name -> raftboard.board.v1.BudgetName
+	1, // [1:1] is the sub-list for method output_type
+	1, // [1:1] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_groups_proto_init() }
@@ -111,7 +198,7 @@ func file_fsm_pb_groups_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_groups_proto_rawDesc), len(file_fsm_pb_groups_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   1,
+			NumMessages:   2,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -81,6 +81,7 @@ type board struct {
 	rules         patternMap[*ruleIndex]
 	fairRules     int    // how many of them are fair
 	budgets       int    // how many they have in all
+	groupBytes    int    // what the records of their groups count against the memory budget
 	ruledKey      string // whose rules were asked for last: a grant asks several times
 	ruledBy       []*ruleIndex
 	triggers      triggerIndex

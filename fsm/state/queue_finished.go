@@ -69,13 +69,12 @@ func (x *Txn) PassesBudget(l *boardpb.Lease, worker *boardpb.Process, claimant s
 // onlyBudgetsHold tells whether the queue's rules hold an item back, but would not without their budgets.
 func (x *Txn) onlyBudgetsHold(key string) bool {
 	const newGrants, newLeases = 1, 1 // what a claim of the item would add
-	rules := x.b.rulesOf(key)
-	for _, r := range rules {
-		if x.ruleState(r).holdWithoutBudgets(newGrants, newLeases).Why != "" {
+	for r := range x.statesOf(key) {
+		if r.holdWithoutBudgets(newGrants, newLeases).Why != "" {
 			return false
 		}
 	}
-	return x.fitsBatch(rules) && x.holdOf(rules, newGrants, newLeases).Why != ""
+	return x.keyFitsBatch(key) && x.HoldOn(key).Why != ""
 }
 
 func (e *encoder) writeFinished(l *boardpb.Lease) {

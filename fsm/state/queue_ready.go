@@ -38,6 +38,10 @@ type section struct {
 	size       int          // the lengths of those lists together
 	fair       *ruleIndex   // the innermost fair one of rules, or nil while there are no lanes; see queue_turns_order.go
 	turns      turnList     // one for each group with a lane here, the next one first; empty while fair is nil
+
+	// These two are nil or empty unless the groups of the lanes have limits of their own.
+	limiting []*ruleIndex // those of rules that set such limits
+	heads    queuedList   // the first item of each lane whose group may start one
 }
 
 // inLine is an item among those of its priority.
@@ -94,7 +98,7 @@ func (q *readyQueue) add(in sectionName, item queued) {
 	s.byPriority[item.priority].Set(inLine{item.pos, item.key})
 	s.size++
 	if s.fair != nil {
-		s.lane(s.fair.groupOf(item.key)).items.Set(item)
+		s.addToLane(item)
 	}
 }
 
@@ -170,6 +174,10 @@ func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint
 			return
 		}
 		x.b.claimedLast = s
+		if s.isLimited() {
+			offers = s.limitedOffers(x, offers, after, skip)
+			return
+		}
 		offers = append(offers, offer{queued: s.first(after, skip), rules: s.rules})
 		if isFair := s.buildLanes(); isFair {
 			offers = append(offers, offer{queued: s.firstInTurn(after, skip), rules: s.rules, inTurn: true})
@@ -193,11 +201,15 @@ func (q *readyQueue) hold(x *Txn, principal string) (h Hold) {
 		if h.Why == "" {
 			h = x.holdOnOneClaim(s.rules)
 		}
+		if h.Why == "" && s.isLimited() {
+			h = s.holdByGroups(x)
+		}
 	})
 	return h
 }
 
-// regroup moves the items of a pattern to their new sections after its rule was added or removed, or has begun or ceased to be fair.
+// regroup moves the items of a pattern to their new sections after its rule was added or removed, or has begun or ceased to be fair or to
+// limit its groups.
 func (q *readyQueue) regroup(b *board, p Pattern) {
 	for _, name := range append([]string{""}, q.steered.Keys()...) {
 		from := sectionName{text: name}

@@ -14,6 +14,16 @@ var ruleTable = new(plainTable[*boardpb.QueueRule]) // constant: the table, inde
 
 func (e *encoder) rule(board string, v *boardpb.QueueRule) Sum {
 	e.start('u', board)
+	e.ruleFields(v)
+	later := v.Each != nil || v.Own != nil || v.EachOf != "" || v.Group != ""
+	if v.Fair || len(v.Budgets) > 0 || v.SetRev > 0 || later { // older records keep their digests
+		e.message(&boardpb.QueueRule{Fair: v.Fair, Budgets: v.Budgets, SetRev: v.SetRev, Each: v.Each, EachOf: v.EachOf, Group: v.Group, Own: v.Own}, nil)
+	}
+	return e.sum()
+}
+
+// ruleFields hashes the fields that a rule has had from the start.
+func (e *encoder) ruleFields(v *boardpb.QueueRule) {
 	e.str(v.Pattern)
 	e.flag(v.Paused)
 	e.u64(uint64(v.MaxRunning))
@@ -29,17 +39,13 @@ func (e *encoder) rule(board string, v *boardpb.QueueRule) Sum {
 		e.i64(g.TMs)
 		e.u64(uint64(g.Count))
 	}
-	if v.Fair || len(v.Budgets) > 0 || v.SetRev > 0 { // older records keep their digests
-		e.message(&boardpb.QueueRule{Fair: v.Fair, Budgets: v.Budgets, SetRev: v.SetRev}, nil)
-	}
-	return e.sum()
 }
 
-// CloneRule copies a rule. The copy shares the rate, the grants and the budgets with r, because nobody changes those in place.
+// CloneRule copies a rule. The copy shares its lists and messages with r, because nobody changes those in place.
 func CloneRule(r *boardpb.QueueRule) *boardpb.QueueRule {
 	return &boardpb.QueueRule{Pattern: r.Pattern, Paused: r.Paused, MaxRunning: r.MaxRunning, Rate: r.Rate, Open: r.Open,
 		Finishing: r.Finishing, Author: r.Author, Reason: r.Reason, WallMs: r.WallMs, Grants: r.Grants, Fair: r.Fair, Budgets: r.Budgets,
-		SetRev: r.SetRev}
+		SetRev: r.SetRev, Each: r.Each, EachOf: r.EachOf, Group: r.Group, Own: r.Own}
 }
 
 // RuleVersion changes whenever somebody changes the rule, and never by grants or spending. r may be nil, which has the version 0.
@@ -66,6 +72,11 @@ type ruleIndex struct {
 	groups  map[string]*turnGroup // the groups of keys that take turns, by name; nil unless the rule is fair
 	groupAt int                   // the offset in a key at which the name of its group begins; valid only with groups
 	recent  *turnGroup            // nil, or the one of groups that was asked for last: a claim asks several times
+
+	limitsGroups bool         // the committed rule has limits for each group, and so is fair
+	peers        []*ruleIndex // the other fair rules with the same groups, whose lanes its limits may hold back
+	openGroups   int          // those with a ready item that may start
+	timedGroups  int          // those with a ready item that waits for a window to slide
 }
 
 type ruleCounts struct {
@@ -131,15 +142,35 @@ func (b *board) indexRules() {
 	b.rules = patternMap[*ruleIndex]{}
 	b.fairRules = 0
 	// tableMemory adds up any measure of a table's records. Here it counts the budgets of all rules.
-	b.budgets = tableMemory(b, ruleTable, func(r *boardpb.QueueRule) int { return len(r.Budgets) })
+	b.budgets = tableMemory(b, ruleTable, budgetsIn)
+	b.groupBytes = tableMemory(b, groupRuleTable, groupRuleMemory)
+	var limiting []*ruleIndex
 	ruleTable.on(b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
 		if _, why := ParsePattern(pattern); why == "" { // only a forged file has a bad pattern, and a later check refuses it
-			if r := b.addRule(pattern); rec.newest().Fair {
+			if r := b.addRule(pattern); rec.newest().TakesTurns() {
 				b.recountTurns(r)
+				r.limitsGroups = rec.newest().Each != nil
+				if r.limitsGroups {
+					limiting = append(limiting, r)
+				}
 			}
 		}
 		return true
 	})
+	b.followEach(limiting)
+}
+
+// followEach runs when the committed rules have changed in how they treat groups. changed are those with new limits for each group.
+func (b *board) followEach(changed []*ruleIndex) {
+	b.linkPeers()
+	for _, r := range changed {
+		b.reviewGroups(r)
+	}
+}
+
+// budgetsIn counts the budgets of a rule, which may be nil. Those that single groups have count as one.
+func budgetsIn(r *boardpb.QueueRule) int {
+	return len(r.GetBudgets()) + len(r.GetEach().GetBudgets()) + int(min(1, r.GetEach().GetBudgetOverrides()))
 }
 
 // countForRule counts the leases under a new rule. It decodes only the held and the delayed leases, because their status alone
@@ -163,28 +194,46 @@ func (b *board) countForRule(r *ruleIndex) {
 // its prefix, and at each ready item of the queues that it overlaps.
 func (x *Txn) commitRules(at uint64) {
 	b := x.b
+	var newLimits []*ruleIndex
+	regrouped := false
 	for _, ch := range ruleTable.staged(x).list {
 		old, existed := ruleTable.on(b).get(ch.key)
-		x.s.followRate(b, old, ch.v)
-		b.budgets += len(ch.v.GetBudgets()) - len(old.GetBudgets())
+		x.s.followWindows(b, ch.key, old, ch.v)
+		b.budgets += budgetsIn(ch.v) - budgetsIn(old)
 		added, removed := !existed && !ch.drop, existed && ch.drop
-		switchesFairness := old.GetFair() != ch.v.GetFair()
-		if !added && !removed && !switchesFairness {
+		switchesFairness := old.TakesTurns() != ch.v.TakesTurns()
+		switchesEach := (old.GetEach() == nil) != (ch.v.GetEach() == nil)
+		regroups := added || removed || switchesFairness || switchesEach
+		if !regroups && !changesEach(old, ch.v) {
 			continue // the indexes stay as they are
 		}
 		p, _ := ParsePattern(ch.key)
 		if !existed {
 			b.countForRule(b.addRule(ch.key))
 		}
+		r := b.rules.get(p)
+		if changesEach(old, ch.v) {
+			r.limitsGroups = ch.v.GetEach() != nil
+			newLimits = append(newLimits, r)
+		}
 		if switchesFairness {
-			x.switchTurns(at, b.rules.get(p))
+			x.switchTurns(at, r)
 		}
 		if ch.drop {
 			b.removeRule(p)
 		}
-		b.regroupQueues(p)
+		if regroups {
+			b.regroupQueues(p)
+			regrouped = true
+		}
 	}
 	commitPlain(x, at, ruleTable, (*encoder).rule)
+	if regrouped || len(newLimits) > 0 {
+		// The holds of the groups depend on their records, whose table would have its turn only later.
+		x.commitGroupRules(at)
+		groupRuleTable.staged(x).reset()
+		b.followEach(newLimits)
+	}
 }
 
 // removeRule takes a rule out of the index.
@@ -210,28 +259,39 @@ func loadRule(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 	sum := s.enc.rule(b.name, rule)
 	old, _ := ruleTable.on(b).get(rule.Pattern)
 	ruleTable.on(b).put(0, rule.Pattern, rule, sum)
-	s.followRate(b, old, rule)
+	s.followWindows(b, rule.Pattern, old, rule)
 	return sum
 }
 
 // rules gives a fork the newest rules, just as it gets the newest settings. The fork starts with no grants against its rates, but
 // what was spent from the budgets stays spent.
 func (f *forking) rules() {
-	ruleTable.walk(f.then, func(r *boardpb.QueueRule) bool {
-		r = withBudgets(r, forkSpending)
-		r.Grants = nil
-		return f.carry("queue_rule", r, 0)
-	})
+	ruleTable.walk(f.then, func(r *boardpb.QueueRule) bool { return f.carry("queue_rule", forkRule(r), 0) })
+}
+
+func forkRule(r *boardpb.QueueRule) *boardpb.QueueRule {
+	r = withBudgets(r, forkSpending)
+	r.Grants = nil
+	if r.Each != nil {
+		r.Each = CloneEach(r.Each)
+		for _, s := range r.Each.Budgets {
+			forkSpending(s)
+		}
+	}
+	return r
 }
 
 func (s *soundness) rules() {
 	s.must(ruleTable.on(s.b).len() <= MaxRules, "it has more than %d queue rules", MaxRules)
 	ruleTable.on(s.b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
 		r := rec.newest()
-		_, why := ParsePattern(pattern)
+		p, why := ParsePattern(pattern)
 		hasSoundBudgets := len(r.Budgets) <= boardpb.MaxBudgets && !slices.ContainsFunc(r.Budgets, isUnsoundBudget)
-		return s.must(why == "" && hasSoundRate(r) && hasSoundBudgets, "the queue rule of %q is not valid", pattern)
+		return s.must(why == "" && hasSoundRate(r) && hasSoundBudgets && hasSoundEach(r, p), "the queue rule of %q is not valid", pattern)
 	})
+	if s.err == nil {
+		s.groupRules()
+	}
 }
 
 func hasSoundRate(r *boardpb.QueueRule) bool {
@@ -269,7 +329,7 @@ func hasEffect(r *boardpb.QueueRule) bool { return hasSettings(r) || r.Finishing
 
 func hasSettings(r *boardpb.QueueRule) bool {
 	limitsGrants := r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
-	changesGrants := r.Paused || limitsGrants || r.Fair
+	changesGrants := r.Paused || limitsGrants || r.TakesTurns()
 	return changesGrants || r.Open
 }
 
@@ -344,9 +404,15 @@ func (b *Board) RuleStates() []RuleState {
 	b.ruleStates = new([]RuleState)
 	ruleTable.all(b.published, func(r *boardpb.QueueRule) bool {
 		state := RuleState{QueueRule: r, Matcher: patternOf(r), skipsLearning: budgetsSkipLearning(b)}
+		if r.Each != nil {
+			state.runningByGroup = map[string]int{}
+		}
 		b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, state.Matcher.Prefix(), func(key string, _ *boardpb.Lease) bool {
 			if state.Matcher.Match(key) {
 				state.Running++
+				if r.Each != nil {
+					state.runningByGroup[strings.Clone(state.GroupOf(key))]++
+				}
 			}
 			return strings.HasPrefix(key, state.Matcher.Prefix())
 		})

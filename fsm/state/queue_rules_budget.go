@@ -32,7 +32,7 @@ func (x *Txn) totalFor(totals []*boardpb.Count, name string) (total float64) {
 	return total
 }
 
-func (x *Txn) hasBudget(r *ruleIndex) bool { return len(x.Rule(r.pattern.text).GetBudgets()) > 0 }
+func (x *Txn) hasBudget(r *ruleIndex) bool { return budgetsIn(x.Rule(r.pattern.text)) > 0 }
 
 // HasBudgets tells whether a board exists and has a rule with a budget.
 func (s *State) HasBudgets(board string) bool {
@@ -49,16 +49,21 @@ func withBudgets(r *boardpb.QueueRule, change func(*boardpb.Spending)) *boardpb.
 	r = CloneRule(r)
 	r.Budgets = slices.Clone(r.Budgets)
 	for i, s := range r.Budgets {
-		r.Budgets[i] = &boardpb.Spending{Budget: s.Budget, ByOperator: s.ByOperator, SinceWallMs: s.SinceWallMs, Spent: s.Spent,
-			Unreported: s.Unreported, RunningCost: s.RunningCost, EndedCost: s.EndedCost, Ended: s.Ended, LastEnding: s.LastEnding,
-			PerJob: s.PerJob, UnreportedLost: s.UnreportedLost, FirstLostRev: s.FirstLostRev,
-			RecentCost: s.RecentCost, RecentItems: s.RecentItems, UnpricedItems: s.UnpricedItems, Lenders: s.Lenders}
+		r.Budgets[i] = cloneSpending(s)
 		change(r.Budgets[i])
 	}
 	return r
 }
 
-// changeBudgets applies change to each budget of each rule that matches a key, and stages the changed rules.
+func cloneSpending(s *boardpb.Spending) *boardpb.Spending {
+	return &boardpb.Spending{Budget: s.Budget, ByOperator: s.ByOperator, SinceWallMs: s.SinceWallMs, Spent: s.Spent,
+		Unreported: s.Unreported, RunningCost: s.RunningCost, EndedCost: s.EndedCost, Ended: s.Ended, LastEnding: s.LastEnding,
+		PerJob: s.PerJob, UnreportedLost: s.UnreportedLost, FirstLostRev: s.FirstLostRev,
+		RecentCost: s.RecentCost, RecentItems: s.RecentItems, UnpricedItems: s.UnpricedItems, Lenders: s.Lenders}
+}
+
+// changeBudgets applies change to each budget of each rule that matches a key, and of the key's groups, and stages the changed rules.
+// For a group, change gets its id in place of a pattern.
 func (x *Txn) changeBudgets(key string, change func(pattern string, s *boardpb.Spending)) {
 	for _, index := range x.b.rulesOf(key) {
 		if old := x.Rule(index.pattern.text); len(old.GetBudgets()) > 0 {
@@ -69,6 +74,9 @@ func (x *Txn) changeBudgets(key string, change func(pattern string, s *boardpb.S
 			if r.Stops() != old.Stops() {
 				x.RecheckFeeders()
 			}
+		}
+		if index.limitsGroups && budgetsGroups(x.Rule(index.pattern.text)) {
+			x.changeGroupBudgets(index, key, change)
 		}
 	}
 }
@@ -106,7 +114,11 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 func (x *Txn) underBudgetNamed(key, name string) bool {
 	hasName := func(s *boardpb.Spending) bool { return x.isSameCount(s.Budget.Name, name) }
 	return slices.ContainsFunc(x.b.rulesOf(key), func(r *ruleIndex) bool {
-		return slices.ContainsFunc(x.Rule(r.pattern.text).GetBudgets(), hasName)
+		rule := x.Rule(r.pattern.text)
+		if slices.ContainsFunc(rule.GetBudgets(), hasName) {
+			return true
+		}
+		return r.limitsGroups && budgetsGroups(rule) && slices.ContainsFunc(x.groupRuleOfKey(r, key).Budgets, hasName)
 	})
 }
 

@@ -16,7 +16,8 @@ type RuleState struct {
 	Matcher            Pattern // the rule's Pattern, parsed
 	Running            int     // it may exceed MaxRunning, because a new or lower limit ends no lease
 
-	skipsLearning bool // see budgetsSkipLearning and HoldOnAll
+	skipsLearning  bool           // see budgetsSkipLearning and HoldOnAll
+	runningByGroup map[string]int // only for a reader, and only if the rule has limits for each group
 }
 
 // Hold says that a rule allows no grant now. Its zero value allows one.
@@ -72,7 +73,8 @@ func (h Hold) or(other Hold) Hold {
 }
 
 func (x *Txn) ruleState(r *ruleIndex) RuleState {
-	state := RuleState{x.Rule(r.pattern.text), r.pattern, r.counts.running + r.staged.running, budgetsSkipLearning(x)}
+	state := RuleState{QueueRule: x.Rule(r.pattern.text), Matcher: r.pattern, Running: r.counts.running + r.staged.running,
+		skipsLearning: budgetsSkipLearning(x)}
 	if planted.Bug("M48") && x.cmd.GetClaimNext().GetWaitMs()+x.cmd.GetClaim().GetWaitMs() > 0 { // the bug: who can wait passes the limit
 		state.Running = 0
 	}
@@ -95,25 +97,27 @@ func (x *Txn) holdOf(rules []*ruleIndex, grants, leases int) (h Hold) {
 }
 
 // HoldOn is what keeps a free key from being granted now.
-func (x *Txn) HoldOn(key string) Hold { return x.holdOf(x.b.rulesOf(key), 1, 1) }
+func (x *Txn) HoldOn(key string) Hold {
+	rules := x.b.rulesOf(key)
+	return x.holdByGroups(x.holdOnOneClaim(rules), rules, key)
+}
 
 // HoldOnAll is HoldOn for keys that are granted together. If there is a hold, it also returns a key that is held back. A key that
 // somebody holds already adds no lease, because its grant is a takeover.
 func (x *Txn) HoldOnAll(keys []string) (key string, h Hold) {
 	for _, key = range keys {
-		for _, r := range x.b.rulesOf(key) {
+		for rule := range x.statesOf(key) {
 			grants, leases := 0, 0
 			for _, other := range keys {
-				if r.pattern.Match(other) {
+				if rule.Matcher.Match(other) {
 					grants++
 					if !isHeld(x.Lease(other)) {
 						leases++
 					}
 				}
 			}
-			rule := x.ruleState(r)
 			if !rule.skipsLearning && rule.Hold(grants, leases).Why == boardpb.FieldBudgetReserved {
-				rule.skipsLearning = x.areLocksOfJob(keys, r.pattern) // otherwise the job would wait for its own end
+				rule.skipsLearning = x.areLocksOfJob(keys, rule.Matcher) // otherwise the job would wait for its own end
 			}
 			h = h.or(rule.Hold(grants, leases))
 		}
@@ -145,8 +149,12 @@ func (x *Txn) areLocksOfJob(keys []string, p Pattern) (runsJob bool) {
 // HoldOn is what keeps a free key from being granted now.
 func (b *Board) HoldOn(key string) (h Hold) {
 	for _, r := range b.RuleStates() {
-		if r.Matcher.Match(key) {
-			h = h.or(r.holdOnOneFreeKey())
+		if !r.Matcher.Match(key) {
+			continue
+		}
+		h = h.or(r.holdOnOneFreeKey())
+		if r.Each != nil {
+			h = h.or(b.GroupState(r, r.GroupOf(key)).holdOnOneFreeKey())
 		}
 	}
 	return h
@@ -159,23 +167,37 @@ func (x *Txn) EasedRules() (eased []Pattern) {
 		return nil
 	}
 	for _, r := range x.rules {
-		old, _ := ruleTable.on(x.b).get(r.pattern.text)
-		before, after := RuleState{old, r.pattern, r.counts.running, budgetsSkipLearning(x)}, x.ruleState(r)
-		opened := before.holdOnOneFreeKey().Why != "" && after.holdOnOneFreeKey().Why == ""
-		freesLease := old.GetMaxRunning() > 0 && r.staged.running < 0
-		// opened covers only claims of one free key. A waiting claim of several keys or for a takeover (see isUneven) may fit
-		// after any change of the rule, or after any lease has ended.
-		mayFitNow := x.b.wanted.uneven > 0 && (old != after.QueueRule || freesLease)
-		if (opened || mayFitNow) && x.awaited(r.pattern) {
+		if (x.eases(r) || x.easesGroups(r)) && x.awaited(r.pattern) {
 			eased = append(eased, r.pattern)
 		}
 	}
 	return eased
 }
 
+// eases tells whether the limits that all keys of a rule share allow more grants after this Txn than before.
+func (x *Txn) eases(r *ruleIndex) bool {
+	old, _ := ruleTable.on(x.b).get(r.pattern.text)
+	before, after := RuleState{QueueRule: old, Running: r.counts.running, skipsLearning: budgetsSkipLearning(x)}, x.ruleState(r)
+	opened := before.holdOnOneFreeKey().Why != "" && after.holdOnOneFreeKey().Why == ""
+	freesLease := old.GetMaxRunning() > 0 && r.staged.running < 0
+	// opened covers only claims of one free key. A waiting claim of several keys or for a takeover (see isUneven) may fit
+	// after any change of the rule, or after any lease has ended.
+	mayFitNow := x.b.wanted.uneven > 0 && (old != after.QueueRule || freesLease)
+	return opened || mayFitNow
+}
+
 // AsIfFull runs f as if the rules with these patterns had reached their running limits, and had reserved the rest of their
 // budgets. The caller passes rules that this Txn has eased, to keep the new room for claims that are already waiting.
 func (x *Txn) AsIfFull(patterns []Pattern, f func()) {
+	if len(patterns) == 0 {
+		f()
+		return
+	}
+	defer x.keepOpenedGroups(patterns)()
+	patterns = slices.DeleteFunc(slices.Clone(patterns), func(p Pattern) bool {
+		r := x.b.rules.get(p)
+		return r.limitsGroups && !x.eases(r) // only groups have new room, which is no reason to keep the others waiting
+	})
 	fill := func(sign int) {
 		for _, p := range patterns {
 			r := x.Rule(p.text)
@@ -195,7 +217,11 @@ func (x *Txn) AsIfFull(patterns []Pattern, f func()) {
 func (x *Txn) MayGrantUnder(patterns []Pattern) bool {
 	return x.b.wanted.uneven > 0 || slices.ContainsFunc(patterns, func(p Pattern) bool {
 		r := x.b.rules.get(p)
-		return r == nil || x.ruleState(r).holdOnOneFreeKey().Why == ""
+		if r == nil {
+			return true
+		}
+		someGroupMayStart := !r.limitsGroups || r.openGroups > 0 || x.awaitedByName(p)
+		return someGroupMayStart && x.ruleState(r).holdOnOneFreeKey().Why == ""
 	})
 }
 
@@ -203,12 +229,15 @@ func (x *Txn) MayGrantUnder(patterns []Pattern) bool {
 func isUneven(o *boardpb.Claim) bool { return len(o.GetKeys()) > 1 || o.GetTakeover() }
 
 // awaited tells whether a waiting claim may take a key of a pattern.
-func (x *Txn) awaited(p Pattern) (found bool) {
+func (x *Txn) awaited(p Pattern) bool { return x.awaitedByName(p) || x.b.wanted.byPattern.overlaps(p) }
+
+// awaitedByName tells whether a waiting claim names a key of a pattern.
+func (x *Txn) awaitedByName(p Pattern) (found bool) {
 	// wanted indexes the waiting claims. Each element of wanted.keys begins with a key that a claim names, and a NUL.
 	x.b.wanted.keys.Ascend(p.Prefix(), func(at string) bool {
 		key, _, _ := strings.Cut(at, "\x00")
 		found = p.Match(key)
 		return !found && strings.HasPrefix(key, p.Prefix())
 	})
-	return found || x.b.wanted.byPattern.overlaps(p)
+	return found
 }

@@ -3,6 +3,7 @@ package state
 import (
 	"math"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -24,21 +25,30 @@ func oldestGrantEnd(r *boardpb.QueueRule) int64 {
 func (x *Txn) CountGrant(key string) {
 	for _, index := range x.b.rulesOf(key) {
 		r := x.Rule(index.pattern.text)
-		if r.GetRate() == nil {
-			continue
+		if r.GetRate() != nil {
+			const drop = false
+			ruleTable.put(x, r.Pattern, withGrant(r, x.T()), drop)
 		}
-		r = CloneRule(r)
-		newest := &boardpb.Grants{TMs: x.T(), Count: 1}
-		slotMs := (r.Rate.PerMs + rateSlots - 1) / rateSlots
-		// If the last grants fall into the same time slot, merge them into the new one.
-		if last := len(r.Grants) - 1; last >= 0 && r.Grants[last].TMs/slotMs == x.T()/slotMs {
-			newest.Count += r.Grants[last].Count
-			r.Grants = r.Grants[:last]
+		if mayHaveRate := r.GetEach().GetRate() != nil || r.GetEach().GetOverrides() > 0; mayHaveRate && index.limitsGroups {
+			if group := x.groupRuleOfKey(index, key); group.Rate != nil {
+				x.putGroupRule(index, withGrant(group, x.T()))
+			}
 		}
-		r.Grants = append(slices.Clip(r.Grants), newest)
-		const drop = false
-		ruleTable.put(x, r.Pattern, r, drop)
 	}
+}
+
+// withGrant copies a rule that has a rate, with one more grant at a board time.
+func withGrant(r *boardpb.QueueRule, t int64) *boardpb.QueueRule {
+	r = CloneRule(r)
+	newest := &boardpb.Grants{TMs: t, Count: 1}
+	slotMs := (r.Rate.PerMs + rateSlots - 1) / rateSlots
+	// If the last grants fall into the same time slot, merge them into the new one.
+	if last := len(r.Grants) - 1; last >= 0 && r.Grants[last].TMs/slotMs == t/slotMs {
+		newest.Count += r.Grants[last].Count
+		r.Grants = r.Grants[:last]
+	}
+	r.Grants = append(slices.Clip(r.Grants), newest)
+	return r
 }
 
 // nextSlide is when the oldest part of any window of a rule stops counting, or 0 if they are all empty.
@@ -69,14 +79,21 @@ func slidTo(r *boardpb.QueueRule, t int64) *boardpb.QueueRule {
 	return r
 }
 
-// SlideWindow forgets what no longer counts against the rate and the budgets of a rule.
-func (x *Txn) SlideWindow(pattern string) {
-	if r := x.Rule(pattern); nextSlide(r) != 0 && x.T() >= nextSlide(r) {
-		x.PutRule(slidTo(r, x.T()))
+// SlideWindow forgets what no longer counts against the rate and the budgets of a rule. id is its pattern, or the id of a group.
+func (x *Txn) SlideWindow(id string) { x.slideWindowTo(id, x.T()) }
+
+func (x *Txn) slideWindowTo(id string, t int64) {
+	pattern, group, isOfGroup := strings.Cut(id, " ")
+	r, put := x.Rule(pattern), x.PutRule
+	if isOfGroup && r != nil {
+		r, put = x.GroupRule(r, group), x.PutGroupRule
+	}
+	if nextSlide(r) != 0 && t >= nextSlide(r) {
+		put(slidTo(r, t))
 	}
 }
 
-// SlideWindows is SlideWindow for all rules. A claim then need not wait until the board has handled other deadlines and reaches
+// SlideWindows is SlideWindow for all rules, but not for their groups, which may be very many. A claim then need not wait until the board has handled other deadlines and reaches
 // those of the windows.
 func (x *Txn) SlideWindows() {
 	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
@@ -87,33 +104,43 @@ func (x *Txn) SlideWindows() {
 
 // ForgetGrants empties the windows of a board that closes, so that time no longer changes it.
 func (x *Txn) ForgetGrants() {
-	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
-		if r := x.Rule(pattern); nextSlide(r) != 0 {
-			x.PutRule(slidTo(r, math.MaxInt64))
-		}
+	forget := func(id string, _ *Record[*boardpb.QueueRule]) bool {
+		x.slideWindowTo(id, math.MaxInt64)
 		return true
-	})
+	}
+	ruleTable.on(x.b).scan(forget)
+	groupRuleTable.on(x.b).scan(forget)
 }
 
-// followRate runs when a rule changes from old to r. It moves the deadline at which the rule's windows next slide. The grace
+// followWindows runs when the rule with an id changes from old to r. It moves the deadline at which the rule's windows next slide. The grace
 // period after an election does not delay this deadline, because no client has to renew it.
 //
 // The deadline is kept in s.deadlines and in s.delays. It is in s.usedUpRates too if the rule may be holding claims back.
-func (s *State) followRate(b *board, old, r *boardpb.QueueRule) {
-	if t := nextSlide(old); t > 0 {
-		d := Deadline{t, b.name, DeadlineRate, old.Pattern}
-		s.deadlines.Delete(d)
-		s.delays.Delete(d)
-		s.usedUpRates.Delete(d)
+func (s *State) followWindows(b *board, id string, old, r *boardpb.QueueRule) {
+	was, is := Deadline{nextSlide(old), b.name, DeadlineRate, id}, Deadline{nextSlide(r), b.name, DeadlineRate, id}
+	if was.T > 0 && was.T != is.T {
+		s.deadlines.Delete(was)
+		s.delays.Delete(was)
 	}
-	if t := nextSlide(r); t > 0 {
-		d := Deadline{t, b.name, DeadlineRate, r.Pattern}
-		s.deadlines.Set(d)
-		s.delays.Set(d)
-		if r.RecentGrants() >= r.Rate.GetCount() || len(r.Budgets) > 0 {
-			s.usedUpRates.Set(d)
-		}
+	if is.T > 0 && was.T != is.T {
+		s.deadlines.Set(is)
+		s.delays.Set(is)
 	}
+	if was.T > 0 && mayWaitForWindow(old) {
+		s.usedUpRates.Delete(was)
+	}
+	if is.T > 0 && mayWaitForWindow(r) {
+		s.usedUpRates.Set(is)
+	}
+}
+
+// mayWaitForWindow tells whether the next slide of a rule's windows may let a claim through. A group's budget counts only once it is
+// spent, or thousands of them would keep the leader ticking.
+func mayWaitForWindow(r *boardpb.QueueRule) bool {
+	if r.Rate != nil && r.RecentGrants() >= r.Rate.Count {
+		return true
+	}
+	return len(r.Budgets) > 0 && (r.Group == "" || !r.HasBudgetLeft())
 }
 
 // RateDeadline is the earliest board time at which a window slides in a rule with a used-up rate or a budget, or 0. The leader
@@ -123,7 +150,8 @@ func (v *View) RateDeadline() int64 { return v.rateDeadline }
 // anyRateUsedUp tells whether some rule holds claims back only until its window slides, so that time alone will let them through.
 func (x *Txn) anyRateUsedUp() (found bool) {
 	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
-		found = RuleState{QueueRule: x.Rule(pattern)}.Hold(1, 0).Until > 0
+		r := x.Rule(pattern)
+		found = RuleState{QueueRule: r}.Hold(1, 0).Until > 0 || r.GetEach() != nil && x.b.rules.get(patternOf(r)).timedGroups > 0
 		return !found
 	})
 	return found

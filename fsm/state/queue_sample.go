@@ -11,8 +11,11 @@ const sampledHead, sampledRest = 64, 32
 // item of each line. It leaves out the items at queue positions up to after.
 func (x *Txn) SampleClaimable(p Pattern, spaces []*Space, principal string, after uint64, each func(key string)) {
 	sample := func(s *section) {
-		const oneGrant, oneLease = 1, 1
-		if x.holdOf(s.rules, oneGrant, oneLease).Why == "" { // the section's rules would allow a claim
+		switch {
+		case x.holdOnOneClaim(s.rules).Why != "":
+		case s.isLimited():
+			s.sampleOpen(x, after, each)
+		default:
 			for i := range s.byPriority {
 				s.byPriority[i].sample(after, x.NextQueuePos(), each)
 			}

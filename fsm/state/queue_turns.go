@@ -45,7 +45,11 @@ type turnGroup struct {
 type standing struct {
 	running, ready int32  // its held leases, and its ready items; a Txn that leaves both at 0 drops the group
 	since          uint64 // the queue position at which it began to wait; a commit stores it in GroupTurn if ready > 0
+
+	hold groupHold // whether its own limits allow a grant; always groupOpen unless its rule limits each group
 }
+
+func (s standing) hasItems() bool { return s.running+s.ready > 0 }
 
 func (s *standing) count(l *boardpb.Lease, sign int32) {
 	if isHeld(l) {
@@ -59,13 +63,17 @@ func (r *ruleIndex) fair() bool { return r.groups != nil }
 
 func (g *turnGroup) name() string { return g.id[len(g.rule.pattern.text)+1:] }
 
-// groupOf returns the group of a key under a fair rule, which it makes if need be. r.recent caches the last answer.
-func (r *ruleIndex) groupOf(key string) *turnGroup {
-	name, _, _ := strings.Cut(key[r.groupAt:], "/")
+// nameIn returns the name of a key's group under a fair rule.
+func (r *ruleIndex) nameIn(key string) string { return segmentAt(key, r.groupAt) }
+
+func (r *ruleIndex) groupOf(key string) *turnGroup { return r.groupNamed(r.nameIn(key)) }
+
+// groupNamed returns a group of a fair rule, which it makes if need be. r.recent caches the last answer.
+func (r *ruleIndex) groupNamed(name string) *turnGroup {
 	if r.recent == nil || r.recent.name() != name {
 		r.recent = r.groups[name]
 		if r.recent == nil {
-			r.recent = &turnGroup{id: r.pattern.text + " " + name, rule: r}
+			r.recent = &turnGroup{id: groupID(r.pattern.text, name), rule: r}
 			r.recent.lanes = r.recent.room[:0]
 			r.groups[r.recent.name()] = r.recent
 		}
@@ -86,12 +94,7 @@ func (x *Txn) countForTurns(old, l *boardpb.Lease) {
 		if !r.fair() {
 			continue
 		}
-		g := r.groupOf(l.Key)
-		if !g.touched {
-			g.touched = true
-			g.committed = g.standing
-			x.turns = append(x.turns, g)
-		}
+		g := x.touchTurnGroup(r.groupOf(l.Key))
 		next := g.standing
 		next.count(old, -1)
 		next.count(l, +1)
@@ -99,8 +102,31 @@ func (x *Txn) countForTurns(old, l *boardpb.Lease) {
 		if isHeld(l) || g.ready == 0 && next.ready > 0 {
 			next.since = x.takeQueuePos()
 		}
+		if r.limitsGroups && next.running != g.running {
+			next.hold = x.holdOfGroup(g, next.running)
+		}
 		g.move(next)
+		if r.limitsGroups && !next.hasItems() {
+			x.forgetIdleGroup(g)
+		}
 	}
+}
+
+// touchTurnGroup must come before a Txn changes a group, its leases or its record.
+func (x *Txn) touchTurnGroup(g *turnGroup) *turnGroup {
+	if g.touched {
+		return g
+	}
+	if g.rule.limitsGroups {
+		x.touchRule(g.rule)
+		if isNew := !g.hasItems(); isNew {
+			g.hold = x.holdOfGroup(g, 0)
+		}
+	}
+	g.touched = true
+	g.committed = g.standing
+	x.turns = append(x.turns, g)
+	return g
 }
 
 func (x *Txn) commitTurns(at uint64) {
@@ -136,7 +162,7 @@ func (x *Txn) discardTurns() {
 	for _, g := range x.turns {
 		g.move(g.committed)
 		g.touched = false
-		if g.running+g.ready == 0 {
+		if !g.hasItems() {
 			delete(g.rule.groups, g.name())
 			g.rule.recent = nil
 		}
@@ -150,7 +176,7 @@ func (x *Txn) discardTurns() {
 func (b *board) countGroups(r *ruleIndex) (waiting []*turnGroup) {
 	b.fairRules++
 	r.groups = map[string]*turnGroup{}
-	r.groupAt = strings.LastIndexByte(r.pattern.Prefix(), '/') + 1 // where the group's name begins in a key
+	r.groupAt = r.pattern.groupAt()
 	b.eachMatching(r.pattern, func(l *boardpb.Lease) {
 		if l.QueuePos == 0 && !isHeld(l) {
 			return
@@ -164,6 +190,7 @@ func (b *board) countGroups(r *ruleIndex) (waiting []*turnGroup) {
 			}
 		}
 	})
+	r.openGroups, r.timedGroups = len(waiting), 0
 	return waiting
 }
 
@@ -187,7 +214,7 @@ func (x *Txn) switchTurns(at uint64, r *ruleIndex) {
 	r.groups = nil
 	r.recent = nil
 	x.b.fairRules--
-	prefix := r.pattern.text + " "
+	prefix := groupID(r.pattern.text, "")
 	records := turnTable.on(x.b).index.Copy() // a copy, because the walk changes the table
 	records.Ascend(prefix, func(id string, _ *Record[*boardpb.GroupTurn]) (within bool) {
 		if within = strings.HasPrefix(id, prefix); within {

@@ -21,7 +21,7 @@ func (x *Txn) FairGroup(key string) (prefix string) {
 // FairGroup is Txn.FairGroup for a reader.
 func (b *Board) FairGroup(key string) (prefix string) {
 	for _, r := range b.RuleStates() {
-		if r.Fair && r.Matcher.Match(key) {
+		if r.TakesTurns() && r.Matcher.Match(key) {
 			prefix = max(prefix, groupPrefix(r.Matcher, key))
 		}
 	}
@@ -31,7 +31,7 @@ func (b *Board) FairGroup(key string) (prefix string) {
 // groupPrefix cuts a key after the segment that follows the fixed segments of a rule's pattern. Under jobs/**, the key
 // jobs/ann/1 gives jobs/ann/. If that segment is the key's last, the key is a group of its own.
 func groupPrefix(rule Pattern, key string) string {
-	start := strings.LastIndexByte(rule.Prefix(), '/') + 1
+	start := rule.groupAt()
 	if length := strings.IndexByte(key[start:], '/'); length >= 0 {
 		return key[:start+length+1]
 	}

@@ -1,6 +1,10 @@
 package state
 
-import "slices"
+import (
+	"slices"
+
+	"raftboard/fsm/ordered"
+)
 
 // Under a fair rule, groups of keys take turns (see queue_turns.go). This file chooses the next item: it comes from the group
 // with the fewest running items, and among those from the one that has waited longest.
@@ -15,18 +19,25 @@ import "slices"
 type lane struct {
 	section *section   // section.turns has an entry for the lane's group
 	items   queuedList // never empty, because a lane goes with its last item
+	hold    groupHold  // the longest among the groups of this name under section.limiting
 }
 
 // turn is the place of a group among the others. It repeats the group's numbers, so that a search follows no pointer.
 type turn struct {
-	running int32 // this and since always equal those in group.standing
+	hold    groupHold // that of the lane, so the groups at their limits come last
+	running int32     // this and since always equal those in group.standing
 	since   uint64
 	group   *turnGroup
 }
 
-func (g *turnGroup) turn() turn { return turn{g.running, g.since, g} }
+func (g *turnGroup) turn() turn { return turn{groupOpen, g.running, g.since, g} }
+
+func (l *lane) turn(g *turnGroup) turn { return turn{l.hold, g.running, g.since, g} }
 
 func (a turn) Before(b turn) bool {
+	if a.hold != b.hold {
+		return a.hold < b.hold
+	}
 	if a.running != b.running {
 		return a.running < b.running
 	}
@@ -40,30 +51,97 @@ func (a queued) Before(b queued) bool { return a.before(b) }
 
 // move gives a group a new standing, and with it a new place among the groups in each of its sections.
 func (g *turnGroup) move(to standing) {
-	from := g.turn()
+	from := g.standing
 	g.standing = to
-	if from != g.turn() {
-		for _, l := range g.lanes {
-			l.section.turns.Delete(from)
-			l.section.turns.Set(g.turn())
+	g.rule.countGroup(from, -1)
+	g.rule.countGroup(to, +1)
+	g.placeLanes(from)
+	if from.hold != to.hold {
+		for _, r := range g.rule.peers {
+			if peer := r.groups[g.name()]; peer != nil {
+				peer.placeLanes(peer.standing)
+			}
 		}
 	}
 }
 
-// lane returns the lane of a group, which it makes if need be.
-func (s *section) lane(g *turnGroup) *lane {
-	i := slices.IndexFunc(g.lanes, func(l lane) bool { return l.section == s })
-	if i < 0 {
-		i = len(g.lanes)
-		g.lanes = append(g.lanes, lane{section: s})
+func (r *ruleIndex) countGroup(s standing, sign int) {
+	if s.ready > 0 && s.hold == groupOpen {
+		r.openGroups += sign
+	} else if s.waitsForTime() {
+		r.timedGroups += sign
+	}
+}
+
+// placeLanes moves the lanes of a group from the places of an earlier standing to those that they should have.
+func (g *turnGroup) placeLanes(from standing) {
+	for i := range g.lanes {
+		l := &g.lanes[i]
+		s, was := l.section, turn{l.hold, from.running, from.since, g}
+		l.hold = s.holdOfLane(g)
+		if is := l.turn(g); is != was {
+			s.turns.Delete(was)
+			s.turns.Set(is)
+		}
+		switch {
+		case was.hold == groupOpen && l.hold != groupOpen:
+			s.heads.Delete(l.items.first())
+		case was.hold != groupOpen && l.hold == groupOpen:
+			s.heads.Set(l.items.first())
+		}
+	}
+}
+
+func (s *section) holdOfLane(g *turnGroup) (hold groupHold) {
+	for _, r := range s.limiting {
+		if r == g.rule {
+			hold = max(hold, g.hold)
+		} else {
+			hold = max(hold, r.holdOfGroupNamed(g.name()))
+		}
+	}
+	return hold
+}
+
+// first returns the most urgent item, or the zero item.
+func (c *queuedList) first() queued {
+	item, _ := (*ordered.List[queued])(c).Min()
+	return item
+}
+
+// laneIn returns the lane of a group in a section, or nil. g may be nil.
+func (g *turnGroup) laneIn(s *section) *lane {
+	for i := 0; g != nil && i < len(g.lanes); i++ {
+		if g.lanes[i].section == s {
+			return &g.lanes[i]
+		}
+	}
+	return nil
+}
+
+func (s *section) addToLane(item queued) {
+	g := s.fair.groupOf(item.key)
+	l := g.laneIn(s)
+	if l == nil {
+		g.lanes = append(g.lanes, lane{section: s, hold: s.holdOfLane(g)})
 		// g.room is the array behind g.lanes while that has one lane. With more, append has moved them, so the old copy can go.
-		if i > 0 {
+		if len(g.lanes) > 1 {
 			clear(g.room[:])
 		}
-		s.turns.Set(g.turn())
+		l = &g.lanes[len(g.lanes)-1]
+		s.turns.Set(l.turn(g))
 	}
-	return &g.lanes[i]
+	if l.showsHead() && item.before(l.items.first()) {
+		if l.items.Len() > 0 {
+			s.heads.Delete(l.items.first())
+		}
+		s.heads.Set(item)
+	}
+	l.items.Set(item)
 }
+
+// showsHead tells whether the first item of the lane is in section.heads.
+func (l *lane) showsHead() bool { return len(l.section.limiting) > 0 && l.hold == groupOpen }
 
 func (g *turnGroup) leave(s *section) {
 	g.lanes = slices.DeleteFunc(g.lanes, func(l lane) bool { return l.section == s })
@@ -71,8 +149,18 @@ func (g *turnGroup) leave(s *section) {
 
 func (s *section) removeFromLane(item queued) {
 	g := s.fair.groupOf(item.key)
-	if items := &s.lane(g).items; items.Delete(item) && items.Len() == 0 {
-		s.turns.Delete(g.turn())
+	l := g.laneIn(s)
+	if l == nil || !l.items.Delete(item) {
+		return
+	}
+	if wasHead := l.showsHead() && item.before(l.items.first()); wasHead {
+		s.heads.Delete(item)
+		if l.items.Len() > 0 {
+			s.heads.Set(l.items.first())
+		}
+	}
+	if l.items.Len() == 0 {
+		s.turns.Delete(l.turn(g))
 		g.leave(s)
 	}
 }
@@ -88,17 +176,23 @@ func (s *section) buildLanes() bool {
 			s.fair = r
 		}
 	}
-	if s.fair != nil {
-		for _, item := range s.matching(s.fair.pattern) {
-			s.lane(s.fair.groupOf(item.key)).items.Set(item)
+	if s.fair == nil {
+		return false
+	}
+	for _, r := range s.rules {
+		if r.limitsGroups && r.groupAt == s.fair.groupAt {
+			s.limiting = append(s.limiting, r)
 		}
 	}
-	return s.fair != nil
+	for _, item := range s.matching(s.fair.pattern) {
+		s.addToLane(item)
+	}
+	return true
 }
 
 func (s *section) dropLanes() {
 	s.turns.Scan(func(t turn) bool { t.group.leave(s); return true })
-	s.fair, s.turns = nil, turnList{}
+	s.fair, s.turns, s.limiting, s.heads = nil, turnList{}, nil, queuedList{}
 }
 
 // firstInTurn returns the first item of the group whose turn it is, or the zero item. It ignores the queue positions up to after,
@@ -107,23 +201,33 @@ func (s *section) dropLanes() {
 func (s *section) firstInTurn(after uint64, skip func(key string) bool) (item queued) {
 	groupsTried := 0
 	s.turns.Scan(func(t turn) bool {
-		itemsTried := 0
+		if t.hold != groupOpen {
+			return false
+		}
 		s.fair.recent = t.group // a cache, because the claim will ask for this group again
-		s.lane(t.group).items.Scan(func(next queued) bool {
-			if next.pos > after {
-				itemsTried++
-				if skip == nil || !skip(next.key) {
-					item = next
-				}
-			}
-			return item.pos == 0 && itemsTried < maxSkipped
-		})
-		if itemsTried > 0 {
+		var tried bool
+		item, tried = t.group.laneIn(s).first(after, skip)
+		if tried {
 			groupsTried++
 		}
 		return item.pos == 0 && groupsTried < maxSkipped
 	})
 	return item
+}
+
+// first is section.first for one lane. tried tells whether the lane has any item with a position above after.
+func (l *lane) first(after uint64, skip func(key string) bool) (item queued, tried bool) {
+	itemsTried := 0
+	l.items.Scan(func(next queued) bool {
+		if next.pos > after {
+			itemsTried++
+			if skip == nil || !skip(next.key) {
+				item = next
+			}
+		}
+		return item.pos == 0 && itemsTried < maxSkipped
+	})
+	return item, itemsTried > 0
 }
 
 // offer is an item that a section puts forward for a claim, with its rules from the outermost one in.

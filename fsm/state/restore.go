@@ -245,6 +245,8 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 		for _, g := range v.QueueRule.Grants {
 			g.TMs = min(g.TMs, s.T())
 		}
+	case *boardpb.SnapshotRecord_GroupRule: // its windows may have emptied since the backup
+		return needsRecord(v.GroupRule, false)
 	case *boardpb.SnapshotRecord_Member:
 		v.Member.IdleTMs = s.T()
 	case *boardpb.SnapshotRecord_Trigger:

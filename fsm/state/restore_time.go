@@ -52,6 +52,22 @@ func areWindowTimes(times ...int64) bool {
 	return !slices.ContainsFunc(times, func(t int64) bool { return t < earliestInWindow || !within(max(t, 0)) })
 }
 
+// rule shifts the windows in a copy of the rule of a pattern or a group.
+func (c timeShift) rule(saved *boardpb.QueueRule) *boardpb.QueueRule {
+	nowOnSavedClock := c.now - c.by
+	rule := proto.CloneOf(slidTo(saved, nowOnSavedClock))
+	for _, s := range rule.Budgets {
+		s.RunningCost = 0 // a restore ends all leases
+		for _, part := range s.Spent {
+			part.TMs = c.inWindow(part.TMs)
+		}
+	}
+	for _, g := range rule.Grants {
+		g.TMs = c.inWindow(g.TMs)
+	}
+	return rule
+}
+
 // apply shifts those times in a record on which later decisions of the board depend.
 func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	switch v := r.Record.(type) {
@@ -80,18 +96,9 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	case *boardpb.SnapshotRecord_Kept:
 		v.Kept.KeptTMs = c.past(v.Kept.KeptTMs)
 	case *boardpb.SnapshotRecord_QueueRule:
-		nowOnSavedClock := c.now - c.by
-		rule := proto.CloneOf(slidTo(v.QueueRule, nowOnSavedClock))
-		for _, s := range rule.Budgets {
-			s.RunningCost = 0 // a restore ends all leases
-			for _, part := range s.Spent {
-				part.TMs = c.inWindow(part.TMs)
-			}
-		}
-		for _, g := range rule.Grants {
-			g.TMs = c.inWindow(g.TMs)
-		}
-		v.QueueRule = rule
+		v.QueueRule = c.rule(v.QueueRule)
+	case *boardpb.SnapshotRecord_GroupRule:
+		v.GroupRule = c.rule(v.GroupRule)
 	case *boardpb.SnapshotRecord_Usage:
 		v.Usage = proto.CloneOf(v.Usage)
 		for _, list := range v.Usage.Backlogs {

@@ -144,7 +144,7 @@ func (b *board) bookkeepingMemory() int {
 	memory := recordMemory*records + loopMemory*pricedLikeLoops
 	memory += readersMemory*readerTable.on(b).len() + turnMemory*turnTable.on(b).len() + stepByteMemory*b.idem.stepBytes
 	memory += b.firingBytes + int(b.day.memory) + triggerinfo.MaxStallTextBytes*len(b.triggers.stalls) + scheduleMemory*b.triggers.schedules
-	memory += 2*loopMemory*b.budgets + b.logs.unlisted.memory + b.logs.lost.memory
+	memory += 2*loopMemory*b.budgets + b.groupBytes + b.logs.unlisted.memory + b.logs.lost.memory
 	memory += b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory()
 	memory += leaseScopeMemory * leaseScopeTable.on(b).len()
 	memory += (recordMemory + askedBlockBytes) * askedTable.on(b).len()

@@ -262,7 +262,7 @@ func (x *Txn) Stirs() (news, more bool) {
 // a member did, or an item is no longer put off. To look who is costs as much as there are loops, and
 // most commands only renew one.
 func (x *Txn) ChangesWork() bool {
-	if len(waitTable.staged(x).list)+len(memberTable.staged(x).list)+len(ruleTable.staged(x).list) > 0 {
+	if len(waitTable.staged(x).list)+len(memberTable.staged(x).list)+len(ruleTable.staged(x).list) > 0 || x.changesTimedGroups() {
 		return true
 	}
 	for i := range loopTable.staged(x).list {

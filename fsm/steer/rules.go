@@ -2,7 +2,6 @@ package steer
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"raftboard/fsm/board"
@@ -13,28 +12,30 @@ import (
 // setRule changes the rule of a queue: its pause, limits and budgets, and whether it is open, which means that more items will
 // come. The queue's items stay as they are.
 func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
+	if op.Group != "" {
+		return setGroupRule(x, op)
+	}
 	p, _ := state.ParsePattern(op.Pattern) // checked before
-	old := x.Rule(op.Pattern)
-	version := state.RuleVersion(old)
+	version := state.RuleVersion(x.Rule(op.Pattern))
 	if op.IfVersion != nil && *op.IfVersion != version {
-		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: op.Pattern, Field: board.FieldRuleVersion, Version: version}
+		return otherVersion(op.Pattern, version)
 	}
-	// Only a new rule needs a namespace, so that a rule which has outlived its namespace can still be lifted.
-	if old == nil {
-		if _, r := board.LeasedSpaces(x, p); r != nil {
-			return r
-		}
-		old = &boardpb.QueueRule{Pattern: op.Pattern}
-	}
-	rule := state.CloneRule(old)
-	budgets, refusal := changeBudgets(x, rule, op)
+	old, refusal := ruleToChange(x, op.Pattern)
 	if refusal != nil {
 		return refusal
 	}
-	changes := slices.Concat(applyChanges(rule, op), budgets)
+	noRoom := refuseOneMoreRule(x, op.Pattern)
+	rule, change := state.CloneRule(old), changeLimits
+	if op.Each {
+		change = changeEach
+	}
+	changes, refusal := change(x, rule, op)
+	if refusal != nil {
+		return refusal
+	}
 	if len(changes) > 0 {
-		if x.Rule(op.Pattern) == nil && x.RuleCount() >= state.MaxRules {
-			return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: op.Pattern, Field: board.FieldRules, Got: uint64(x.RuleCount()), Limit: state.MaxRules}
+		if noRoom != nil {
+			return noRoom
 		}
 		if !old.Paused || !rule.Paused { // for as long as a pause lasts, the rule says who began it and why
 			rule.Author, rule.Reason, rule.WallMs = board.Caller(x), op.Reason, x.Wall()
@@ -45,7 +46,7 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		x.PutRule(rule)
 		// An item of this queue may be a feeder: it sets off a trigger that posts items which others wait for. Those waits depend
 		// on whether this queue can run.
-		if old.Stops() != rule.Stops() || old.Open != rule.Open {
+		if old.Stops() != rule.Stops() || old.Open != rule.Open || op.Each {
 			x.RecheckFeeders()
 		}
 	}
@@ -61,6 +62,34 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 			changes = append(changes, "finished")
 		}
 	}
+	return ruleResult(x, op, changes)
+}
+
+func otherVersion(pattern string, version uint64) *boardpb.Result {
+	return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: pattern, Field: board.FieldRuleVersion, Version: version}
+}
+
+// ruleToChange returns the rule of a pattern, or an empty one. Only a new rule needs a namespace, so that a rule which has outlived its
+// namespace can still be lifted.
+func ruleToChange(x *state.Txn, pattern string) (rule *boardpb.QueueRule, refusal *boardpb.Result) {
+	if rule = x.Rule(pattern); rule != nil {
+		return rule, nil
+	}
+	p, _ := state.ParsePattern(pattern) // checked before
+	_, refusal = board.LeasedSpaces(x, p)
+	return &boardpb.QueueRule{Pattern: pattern}, refusal
+}
+
+// refuseOneMoreRule returns a refusal if a pattern has no rule, and the board has no room for another.
+func refuseOneMoreRule(x *state.Txn, pattern string) *boardpb.Result {
+	if x.Rule(pattern) == nil && x.RuleCount() >= state.MaxRules {
+		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: pattern, Field: board.FieldRules, Got: uint64(x.RuleCount()), Limit: state.MaxRules}
+	}
+	return nil
+}
+
+// ruleResult answers a QueueSet, and emits its event if it has changed anything.
+func ruleResult(x *state.Txn, op *boardpb.QueueSet, changes []string) *boardpb.Result {
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: &boardpb.Tally{}}
 	if len(changes) > 0 {
 		out.Tally.Changed = 1

@@ -59,13 +59,16 @@ func NoticeStalls(x *state.Txn) {
 			onBoard = " -b " + x.BoardName()
 		}
 		cause, hold := causeOfStall(x, t, on, items)
-		rule := hold.Rule.GetPattern()
+		rule := "'" + hold.Rule.GetPattern() + "'"
+		if group := hold.Rule.GetGroup(); group != "" {
+			rule = "'" + hold.Rule.EachOf + "' --each --group '" + group + "'"
+		}
 		// The suggested command must repeat the budget's time window. Otherwise it would add a second budget.
 		blankBudget := ""
 		if hold.Budget != nil {
 			blankBudget = budgettext.Blank(hold.Budget.Budget)
 		}
-		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard, "$budget", blankBudget)
+		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", rule+onBoard, "$board", onBoard, "$budget", blankBudget)
 		s := t.Stall
 		if !stallsGetOneNotice(x) {
 			s.Notices = triggerinfo.NoticesOf(s, x.T())

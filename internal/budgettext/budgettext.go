@@ -82,11 +82,18 @@ func Format(b *boardpb.QueueBudget) string {
 // Blank is "usd=AMOUNT/d", for a hint that says how to raise a budget.
 func Blank(b *boardpb.QueueBudget) string { return withAmount(b, "AMOUNT") }
 
+// Name is "usd/d", as ParseResets reads it.
+func Name(b *boardpb.QueueBudget) string { return b.Name + windowOf(b) }
+
 func withAmount(b *boardpb.QueueBudget, amount string) string {
-	if b.PerMs > 0 {
-		amount += strings.TrimPrefix(units.FormatRate(1, time.Duration(b.PerMs)*time.Millisecond), "1")
+	return b.Name + "=" + amount + windowOf(b)
+}
+
+func windowOf(b *boardpb.QueueBudget) string {
+	if b.PerMs <= 0 {
+		return ""
 	}
-	return b.Name + "=" + amount
+	return strings.TrimPrefix(units.FormatRate(1, time.Duration(b.PerMs)*time.Millisecond), "1")
 }
 
 func decimal(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }

@@ -2039,7 +2039,8 @@ func (x *FeedersQuery) GetUnderItem() string {
 // RulesQuery asks for the rules whose patterns overlap a pattern, with the counts of their items.
 type RulesQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // "" is all
+	Groups        *GroupsQuery           `protobuf:"bytes,2,opt,name=groups,proto3" json:"groups,omitempty"`   // asks instead for the groups of the rule with exactly this pattern, which must have QueueRule.each
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2081,17 +2082,146 @@ func (x *RulesQuery) GetPattern() string {
 	return ""
 }
 
+func (x *RulesQuery) GetGroups() *GroupsQuery {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+type GroupsQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`  // only this one, even if the board has never seen it
+	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`  // GroupsPage.next
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"` // at most 1,000; 0 is 100
+	Spent         bool                   `protobuf:"varint,4,opt,name=spent,proto3" json:"spent,omitempty"` // only those that have spent a budget
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupsQuery) Reset() {
+	*x = GroupsQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupsQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupsQuery) ProtoMessage() {}
+
+func (x *GroupsQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupsQuery.ProtoReflect.Descriptor instead.
+func (*GroupsQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *GroupsQuery) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *GroupsQuery) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *GroupsQuery) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *GroupsQuery) GetSpent() bool {
+	if x != nil {
+		return x.Spent
+	}
+	return false
+}
+
+// GroupsPage has, by name, the groups with ready or running items, limits of their own, or something in a window.
+type GroupsPage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Groups        []*RuleRow             `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"` // "" on the last page
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupsPage) Reset() {
+	*x = GroupsPage{}
+	mi := &file_transport_pb_service_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupsPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupsPage) ProtoMessage() {}
+
+func (x *GroupsPage) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupsPage.ProtoReflect.Descriptor instead.
+func (*GroupsPage) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *GroupsPage) GetGroups() []*RuleRow {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *GroupsPage) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
 type RulesAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rules         []*RuleRow             `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
 	Versioned     bool                   `protobuf:"varint,2,opt,name=versioned,proto3" json:"versioned,omitempty"` // the cluster is at feature level 7, so QueueSet.if_version and reset_budgets work
+	Groups        *GroupsPage            `protobuf:"bytes,3,opt,name=groups,proto3" json:"groups,omitempty"`        // in place of rules
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RulesAnswer) Reset() {
 	*x = RulesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2103,7 +2233,7 @@ func (x *RulesAnswer) String() string {
 func (*RulesAnswer) ProtoMessage() {}
 
 func (x *RulesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2116,7 +2246,7 @@ func (x *RulesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RulesAnswer.ProtoReflect.Descriptor instead.
 func (*RulesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RulesAnswer) GetRules() []*RuleRow {
@@ -2131,6 +2261,13 @@ func (x *RulesAnswer) GetVersioned() bool {
 		return x.Versioned
 	}
 	return false
+}
+
+func (x *RulesAnswer) GetGroups() *GroupsPage {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
 }
 
 type RuleRow struct {
@@ -2150,7 +2287,7 @@ type RuleRow struct {
 
 func (x *RuleRow) Reset() {
 	*x = RuleRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2162,7 +2299,7 @@ func (x *RuleRow) String() string {
 func (*RuleRow) ProtoMessage() {}
 
 func (x *RuleRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2175,7 +2312,7 @@ func (x *RuleRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleRow.ProtoReflect.Descriptor instead.
 func (*RuleRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RuleRow) GetRule() *pb.QueueRule {
@@ -2244,7 +2381,7 @@ type EndingsQuery struct {
 
 func (x *EndingsQuery) Reset() {
 	*x = EndingsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2256,7 +2393,7 @@ func (x *EndingsQuery) String() string {
 func (*EndingsQuery) ProtoMessage() {}
 
 func (x *EndingsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2269,7 +2406,7 @@ func (x *EndingsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndingsQuery.ProtoReflect.Descriptor instead.
 func (*EndingsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *EndingsQuery) GetLoops() []string {
@@ -2288,7 +2425,7 @@ type EndingsAnswer struct {
 
 func (x *EndingsAnswer) Reset() {
 	*x = EndingsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2300,7 +2437,7 @@ func (x *EndingsAnswer) String() string {
 func (*EndingsAnswer) ProtoMessage() {}
 
 func (x *EndingsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2313,7 +2450,7 @@ func (x *EndingsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndingsAnswer.ProtoReflect.Descriptor instead.
 func (*EndingsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *EndingsAnswer) GetEnded() []*pb.Ended {
@@ -2338,7 +2475,7 @@ type ResultsQuery struct {
 
 func (x *ResultsQuery) Reset() {
 	*x = ResultsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2350,7 +2487,7 @@ func (x *ResultsQuery) String() string {
 func (*ResultsQuery) ProtoMessage() {}
 
 func (x *ResultsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2363,7 +2500,7 @@ func (x *ResultsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsQuery.ProtoReflect.Descriptor instead.
 func (*ResultsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ResultsQuery) GetPattern() string {
@@ -2427,7 +2564,7 @@ type SearchQuery struct {
 
 func (x *SearchQuery) Reset() {
 	*x = SearchQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2439,7 +2576,7 @@ func (x *SearchQuery) String() string {
 func (*SearchQuery) ProtoMessage() {}
 
 func (x *SearchQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2452,7 +2589,7 @@ func (x *SearchQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchQuery.ProtoReflect.Descriptor instead.
 func (*SearchQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SearchQuery) GetPattern() string {
@@ -2536,7 +2673,7 @@ type FailuresQuery struct {
 
 func (x *FailuresQuery) Reset() {
 	*x = FailuresQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2548,7 +2685,7 @@ func (x *FailuresQuery) String() string {
 func (*FailuresQuery) ProtoMessage() {}
 
 func (x *FailuresQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2561,7 +2698,7 @@ func (x *FailuresQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailuresQuery.ProtoReflect.Descriptor instead.
 func (*FailuresQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FailuresQuery) GetPattern() string {
@@ -2590,7 +2727,7 @@ type GraphQuery struct {
 
 func (x *GraphQuery) Reset() {
 	*x = GraphQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2602,7 +2739,7 @@ func (x *GraphQuery) String() string {
 func (*GraphQuery) ProtoMessage() {}
 
 func (x *GraphQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2615,7 +2752,7 @@ func (x *GraphQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphQuery.ProtoReflect.Descriptor instead.
 func (*GraphQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GraphQuery) GetKey() string {
@@ -2652,7 +2789,7 @@ type WorkersQuery struct {
 
 func (x *WorkersQuery) Reset() {
 	*x = WorkersQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2664,7 +2801,7 @@ func (x *WorkersQuery) String() string {
 func (*WorkersQuery) ProtoMessage() {}
 
 func (x *WorkersQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2677,7 +2814,7 @@ func (x *WorkersQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkersQuery.ProtoReflect.Descriptor instead.
 func (*WorkersQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WorkersQuery) GetPattern() string {
@@ -2721,7 +2858,7 @@ type ActivityQuery struct {
 
 func (x *ActivityQuery) Reset() {
 	*x = ActivityQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2733,7 +2870,7 @@ func (x *ActivityQuery) String() string {
 func (*ActivityQuery) ProtoMessage() {}
 
 func (x *ActivityQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2746,7 +2883,7 @@ func (x *ActivityQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityQuery.ProtoReflect.Descriptor instead.
 func (*ActivityQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ActivityQuery) GetPattern() string {
@@ -2780,7 +2917,7 @@ type ForecastQuery struct {
 
 func (x *ForecastQuery) Reset() {
 	*x = ForecastQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2929,7 @@ func (x *ForecastQuery) String() string {
 func (*ForecastQuery) ProtoMessage() {}
 
 func (x *ForecastQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2942,7 @@ func (x *ForecastQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastQuery.ProtoReflect.Descriptor instead.
 func (*ForecastQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ForecastQuery) GetPatterns() []string {
@@ -2826,7 +2963,7 @@ type SearchAnswer struct {
 
 func (x *SearchAnswer) Reset() {
 	*x = SearchAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2838,7 +2975,7 @@ func (x *SearchAnswer) String() string {
 func (*SearchAnswer) ProtoMessage() {}
 
 func (x *SearchAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2851,7 +2988,7 @@ func (x *SearchAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchAnswer.ProtoReflect.Descriptor instead.
 func (*SearchAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SearchAnswer) GetRows() []*SearchRow {
@@ -2894,7 +3031,7 @@ type SearchRow struct {
 
 func (x *SearchRow) Reset() {
 	*x = SearchRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2906,7 +3043,7 @@ func (x *SearchRow) String() string {
 func (*SearchRow) ProtoMessage() {}
 
 func (x *SearchRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2919,7 +3056,7 @@ func (x *SearchRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRow.ProtoReflect.Descriptor instead.
 func (*SearchRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SearchRow) GetKey() string {
@@ -3015,7 +3152,7 @@ type Preview struct {
 
 func (x *Preview) Reset() {
 	*x = Preview{}
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3027,7 +3164,7 @@ func (x *Preview) String() string {
 func (*Preview) ProtoMessage() {}
 
 func (x *Preview) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3040,7 +3177,7 @@ func (x *Preview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Preview.ProtoReflect.Descriptor instead.
 func (*Preview) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Preview) GetText() string {
@@ -3104,7 +3241,7 @@ type FailuresAnswer struct {
 
 func (x *FailuresAnswer) Reset() {
 	*x = FailuresAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3253,7 @@ func (x *FailuresAnswer) String() string {
 func (*FailuresAnswer) ProtoMessage() {}
 
 func (x *FailuresAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3266,7 @@ func (x *FailuresAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailuresAnswer.ProtoReflect.Descriptor instead.
 func (*FailuresAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FailuresAnswer) GetGroups() []*FailureGroup {
@@ -3176,7 +3313,7 @@ type FailureGroup struct {
 
 func (x *FailureGroup) Reset() {
 	*x = FailureGroup{}
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3188,7 +3325,7 @@ func (x *FailureGroup) String() string {
 func (*FailureGroup) ProtoMessage() {}
 
 func (x *FailureGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3201,7 +3338,7 @@ func (x *FailureGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureGroup.ProtoReflect.Descriptor instead.
 func (*FailureGroup) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FailureGroup) GetId() string {
@@ -3263,7 +3400,7 @@ type GraphAnswer struct {
 
 func (x *GraphAnswer) Reset() {
 	*x = GraphAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3275,7 +3412,7 @@ func (x *GraphAnswer) String() string {
 func (*GraphAnswer) ProtoMessage() {}
 
 func (x *GraphAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3288,7 +3425,7 @@ func (x *GraphAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphAnswer.ProtoReflect.Descriptor instead.
 func (*GraphAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GraphAnswer) GetNodes() []*GraphNode {
@@ -3321,7 +3458,7 @@ type GraphNode struct {
 
 func (x *GraphNode) Reset() {
 	*x = GraphNode{}
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3333,7 +3470,7 @@ func (x *GraphNode) String() string {
 func (*GraphNode) ProtoMessage() {}
 
 func (x *GraphNode) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3346,7 +3483,7 @@ func (x *GraphNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphNode.ProtoReflect.Descriptor instead.
 func (*GraphNode) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GraphNode) GetKey() string {
@@ -3417,7 +3554,7 @@ type GraphEdge struct {
 
 func (x *GraphEdge) Reset() {
 	*x = GraphEdge{}
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3429,7 +3566,7 @@ func (x *GraphEdge) String() string {
 func (*GraphEdge) ProtoMessage() {}
 
 func (x *GraphEdge) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3442,7 +3579,7 @@ func (x *GraphEdge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphEdge.ProtoReflect.Descriptor instead.
 func (*GraphEdge) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GraphEdge) GetFrom() string {
@@ -3481,7 +3618,7 @@ type WorkersAnswer struct {
 
 func (x *WorkersAnswer) Reset() {
 	*x = WorkersAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3493,7 +3630,7 @@ func (x *WorkersAnswer) String() string {
 func (*WorkersAnswer) ProtoMessage() {}
 
 func (x *WorkersAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3506,7 +3643,7 @@ func (x *WorkersAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkersAnswer.ProtoReflect.Descriptor instead.
 func (*WorkersAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WorkersAnswer) GetWorkers() []*WorkerRow {
@@ -3571,7 +3708,7 @@ type Unserved struct {
 
 func (x *Unserved) Reset() {
 	*x = Unserved{}
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3583,7 +3720,7 @@ func (x *Unserved) String() string {
 func (*Unserved) ProtoMessage() {}
 
 func (x *Unserved) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3596,7 +3733,7 @@ func (x *Unserved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unserved.ProtoReflect.Descriptor instead.
 func (*Unserved) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Unserved) GetPattern() string {
@@ -3646,7 +3783,7 @@ type WorkerRow struct {
 
 func (x *WorkerRow) Reset() {
 	*x = WorkerRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3658,7 +3795,7 @@ func (x *WorkerRow) String() string {
 func (*WorkerRow) ProtoMessage() {}
 
 func (x *WorkerRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3671,7 +3808,7 @@ func (x *WorkerRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRow.ProtoReflect.Descriptor instead.
 func (*WorkerRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WorkerRow) GetName() string {
@@ -3764,7 +3901,7 @@ type ActivityAnswer struct {
 
 func (x *ActivityAnswer) Reset() {
 	*x = ActivityAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3776,7 +3913,7 @@ func (x *ActivityAnswer) String() string {
 func (*ActivityAnswer) ProtoMessage() {}
 
 func (x *ActivityAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3789,7 +3926,7 @@ func (x *ActivityAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityAnswer.ProtoReflect.Descriptor instead.
 func (*ActivityAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ActivityAnswer) GetPoints() []*ActivityPoint {
@@ -3845,7 +3982,7 @@ type ActivityPoint struct {
 
 func (x *ActivityPoint) Reset() {
 	*x = ActivityPoint{}
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3857,7 +3994,7 @@ func (x *ActivityPoint) String() string {
 func (*ActivityPoint) ProtoMessage() {}
 
 func (x *ActivityPoint) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3870,7 +4007,7 @@ func (x *ActivityPoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivityPoint.ProtoReflect.Descriptor instead.
 func (*ActivityPoint) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ActivityPoint) GetWallMs() int64 {
@@ -3945,7 +4082,7 @@ type ForecastAnswer struct {
 
 func (x *ForecastAnswer) Reset() {
 	*x = ForecastAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3957,7 +4094,7 @@ func (x *ForecastAnswer) String() string {
 func (*ForecastAnswer) ProtoMessage() {}
 
 func (x *ForecastAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3970,7 +4107,7 @@ func (x *ForecastAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastAnswer.ProtoReflect.Descriptor instead.
 func (*ForecastAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ForecastAnswer) GetQueues() []*Forecast {
@@ -3997,7 +4134,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4009,7 +4146,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4022,7 +4159,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Forecast) GetPattern() string {
@@ -4098,7 +4235,7 @@ type DesksQuery struct {
 
 func (x *DesksQuery) Reset() {
 	*x = DesksQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4110,7 +4247,7 @@ func (x *DesksQuery) String() string {
 func (*DesksQuery) ProtoMessage() {}
 
 func (x *DesksQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4123,7 +4260,7 @@ func (x *DesksQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksQuery.ProtoReflect.Descriptor instead.
 func (*DesksQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DesksQuery) GetAfter() string {
@@ -4143,7 +4280,7 @@ type DesksAnswer struct {
 
 func (x *DesksAnswer) Reset() {
 	*x = DesksAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4155,7 +4292,7 @@ func (x *DesksAnswer) String() string {
 func (*DesksAnswer) ProtoMessage() {}
 
 func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4168,7 +4305,7 @@ func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksAnswer.ProtoReflect.Descriptor instead.
 func (*DesksAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *DesksAnswer) GetDesks() []string {
@@ -4193,7 +4330,7 @@ type DescribeQuery struct {
 
 func (x *DescribeQuery) Reset() {
 	*x = DescribeQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4205,7 +4342,7 @@ func (x *DescribeQuery) String() string {
 func (*DescribeQuery) ProtoMessage() {}
 
 func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4218,7 +4355,7 @@ func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeQuery.ProtoReflect.Descriptor instead.
 func (*DescribeQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
 }
 
 type StatsQuery struct {
@@ -4230,7 +4367,7 @@ type StatsQuery struct {
 
 func (x *StatsQuery) Reset() {
 	*x = StatsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4242,7 +4379,7 @@ func (x *StatsQuery) String() string {
 func (*StatsQuery) ProtoMessage() {}
 
 func (x *StatsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4255,7 +4392,7 @@ func (x *StatsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsQuery.ProtoReflect.Descriptor instead.
 func (*StatsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *StatsQuery) GetRoom() bool {
@@ -4273,7 +4410,7 @@ type BoardsQuery struct {
 
 func (x *BoardsQuery) Reset() {
 	*x = BoardsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4285,7 +4422,7 @@ func (x *BoardsQuery) String() string {
 func (*BoardsQuery) ProtoMessage() {}
 
 func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4298,7 +4435,7 @@ func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsQuery.ProtoReflect.Descriptor instead.
 func (*BoardsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
 }
 
 // ViewQuery asks for what others wrote, as text within a budget, for the calling principal.
@@ -4317,7 +4454,7 @@ type ViewQuery struct {
 
 func (x *ViewQuery) Reset() {
 	*x = ViewQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4329,7 +4466,7 @@ func (x *ViewQuery) String() string {
 func (*ViewQuery) ProtoMessage() {}
 
 func (x *ViewQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4342,7 +4479,7 @@ func (x *ViewQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewQuery.ProtoReflect.Descriptor instead.
 func (*ViewQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ViewQuery) GetSubscribe() []string {
@@ -4405,7 +4542,7 @@ type TraceQuery struct {
 
 func (x *TraceQuery) Reset() {
 	*x = TraceQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4417,7 +4554,7 @@ func (x *TraceQuery) String() string {
 func (*TraceQuery) ProtoMessage() {}
 
 func (x *TraceQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4430,7 +4567,7 @@ func (x *TraceQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceQuery.ProtoReflect.Descriptor instead.
 func (*TraceQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *TraceQuery) GetRef() string {
@@ -4471,7 +4608,7 @@ type ContentQuery struct {
 
 func (x *ContentQuery) Reset() {
 	*x = ContentQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4483,7 +4620,7 @@ func (x *ContentQuery) String() string {
 func (*ContentQuery) ProtoMessage() {}
 
 func (x *ContentQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4496,7 +4633,7 @@ func (x *ContentQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentQuery.ProtoReflect.Descriptor instead.
 func (*ContentQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ContentQuery) GetKey() string {
@@ -4568,7 +4705,7 @@ type DiffQuery struct {
 
 func (x *DiffQuery) Reset() {
 	*x = DiffQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4580,7 +4717,7 @@ func (x *DiffQuery) String() string {
 func (*DiffQuery) ProtoMessage() {}
 
 func (x *DiffQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4593,7 +4730,7 @@ func (x *DiffQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffQuery.ProtoReflect.Descriptor instead.
 func (*DiffQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DiffQuery) GetPattern() string {
@@ -4640,7 +4777,7 @@ type WhyQuery struct {
 
 func (x *WhyQuery) Reset() {
 	*x = WhyQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4652,7 +4789,7 @@ func (x *WhyQuery) String() string {
 func (*WhyQuery) ProtoMessage() {}
 
 func (x *WhyQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4665,7 +4802,7 @@ func (x *WhyQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyQuery.ProtoReflect.Descriptor instead.
 func (*WhyQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WhyQuery) GetKey() string {
@@ -4684,7 +4821,7 @@ type WhoReadQuery struct {
 
 func (x *WhoReadQuery) Reset() {
 	*x = WhoReadQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4696,7 +4833,7 @@ func (x *WhoReadQuery) String() string {
 func (*WhoReadQuery) ProtoMessage() {}
 
 func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4709,7 +4846,7 @@ func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadQuery.ProtoReflect.Descriptor instead.
 func (*WhoReadQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WhoReadQuery) GetRef() string {
@@ -4730,7 +4867,7 @@ type LoopQuery struct {
 
 func (x *LoopQuery) Reset() {
 	*x = LoopQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4742,7 +4879,7 @@ func (x *LoopQuery) String() string {
 func (*LoopQuery) ProtoMessage() {}
 
 func (x *LoopQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4755,7 +4892,7 @@ func (x *LoopQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopQuery.ProtoReflect.Descriptor instead.
 func (*LoopQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *LoopQuery) GetLoop() string {
@@ -4789,7 +4926,7 @@ type PhaseQuery struct {
 
 func (x *PhaseQuery) Reset() {
 	*x = PhaseQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4801,7 +4938,7 @@ func (x *PhaseQuery) String() string {
 func (*PhaseQuery) ProtoMessage() {}
 
 func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4814,7 +4951,7 @@ func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseQuery.ProtoReflect.Descriptor instead.
 func (*PhaseQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PhaseQuery) GetPhase() string {
@@ -4844,7 +4981,7 @@ type ConflictsQuery struct {
 
 func (x *ConflictsQuery) Reset() {
 	*x = ConflictsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4856,7 +4993,7 @@ func (x *ConflictsQuery) String() string {
 func (*ConflictsQuery) ProtoMessage() {}
 
 func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4869,7 +5006,7 @@ func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsQuery.ProtoReflect.Descriptor instead.
 func (*ConflictsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ConflictsQuery) GetPhase() string {
@@ -4912,7 +5049,7 @@ type DetectQuery struct {
 
 func (x *DetectQuery) Reset() {
 	*x = DetectQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4924,7 +5061,7 @@ func (x *DetectQuery) String() string {
 func (*DetectQuery) ProtoMessage() {}
 
 func (x *DetectQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4937,7 +5074,7 @@ func (x *DetectQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectQuery.ProtoReflect.Descriptor instead.
 func (*DetectQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DetectQuery) GetPhase() string {
@@ -4972,7 +5109,7 @@ type PhasesQuery struct {
 
 func (x *PhasesQuery) Reset() {
 	*x = PhasesQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4984,7 +5121,7 @@ func (x *PhasesQuery) String() string {
 func (*PhasesQuery) ProtoMessage() {}
 
 func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4997,7 +5134,7 @@ func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesQuery.ProtoReflect.Descriptor instead.
 func (*PhasesQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PhasesQuery) GetAfter() string {
@@ -5030,7 +5167,7 @@ type ExecutionsQuery struct {
 
 func (x *ExecutionsQuery) Reset() {
 	*x = ExecutionsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5042,7 +5179,7 @@ func (x *ExecutionsQuery) String() string {
 func (*ExecutionsQuery) ProtoMessage() {}
 
 func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5055,7 +5192,7 @@ func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsQuery.ProtoReflect.Descriptor instead.
 func (*ExecutionsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
 }
 
 type ExecutionsAnswer struct {
@@ -5067,7 +5204,7 @@ type ExecutionsAnswer struct {
 
 func (x *ExecutionsAnswer) Reset() {
 	*x = ExecutionsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5079,7 +5216,7 @@ func (x *ExecutionsAnswer) String() string {
 func (*ExecutionsAnswer) ProtoMessage() {}
 
 func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5092,7 +5229,7 @@ func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsAnswer.ProtoReflect.Descriptor instead.
 func (*ExecutionsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ExecutionsAnswer) GetExecutions() []*pb.Execution {
@@ -5114,7 +5251,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5126,7 +5263,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5139,7 +5276,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AuditQuery) GetPhase() string {
@@ -5243,7 +5380,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5255,7 +5392,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5268,7 +5405,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ReadResponse) GetFailure() *pb.Result {
@@ -6259,7 +6396,7 @@ type GetAnswer struct {
 
 func (x *GetAnswer) Reset() {
 	*x = GetAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6271,7 +6408,7 @@ func (x *GetAnswer) String() string {
 func (*GetAnswer) ProtoMessage() {}
 
 func (x *GetAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6284,7 +6421,7 @@ func (x *GetAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAnswer.ProtoReflect.Descriptor instead.
 func (*GetAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *GetAnswer) GetEntry() *pb.Entry {
@@ -6342,7 +6479,7 @@ type HistoryAnswer struct {
 
 func (x *HistoryAnswer) Reset() {
 	*x = HistoryAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6354,7 +6491,7 @@ func (x *HistoryAnswer) String() string {
 func (*HistoryAnswer) ProtoMessage() {}
 
 func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6367,7 +6504,7 @@ func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryAnswer.ProtoReflect.Descriptor instead.
 func (*HistoryAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *HistoryAnswer) GetEntries() []*pb.Entry {
@@ -6426,7 +6563,7 @@ type ListItem struct {
 
 func (x *ListItem) Reset() {
 	*x = ListItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6438,7 +6575,7 @@ func (x *ListItem) String() string {
 func (*ListItem) ProtoMessage() {}
 
 func (x *ListItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6451,7 +6588,7 @@ func (x *ListItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListItem.ProtoReflect.Descriptor instead.
 func (*ListItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListItem) GetKey() string {
@@ -6556,7 +6693,7 @@ type ListAnswer struct {
 
 func (x *ListAnswer) Reset() {
 	*x = ListAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6568,7 +6705,7 @@ func (x *ListAnswer) String() string {
 func (*ListAnswer) ProtoMessage() {}
 
 func (x *ListAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6581,7 +6718,7 @@ func (x *ListAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAnswer.ProtoReflect.Descriptor instead.
 func (*ListAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListAnswer) GetItems() []*ListItem {
@@ -6617,7 +6754,7 @@ type DumpAnswer struct {
 
 func (x *DumpAnswer) Reset() {
 	*x = DumpAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6629,7 +6766,7 @@ func (x *DumpAnswer) String() string {
 func (*DumpAnswer) ProtoMessage() {}
 
 func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6642,7 +6779,7 @@ func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DumpAnswer.ProtoReflect.Descriptor instead.
 func (*DumpAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DumpAnswer) GetEntries() []*pb.Entry {
@@ -6683,7 +6820,7 @@ type LeasesAnswer struct {
 
 func (x *LeasesAnswer) Reset() {
 	*x = LeasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6695,7 +6832,7 @@ func (x *LeasesAnswer) String() string {
 func (*LeasesAnswer) ProtoMessage() {}
 
 func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6708,7 +6845,7 @@ func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesAnswer.ProtoReflect.Descriptor instead.
 func (*LeasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *LeasesAnswer) GetLeases() []*LeaseRow {
@@ -6745,7 +6882,7 @@ type LeaseRow struct {
 
 func (x *LeaseRow) Reset() {
 	*x = LeaseRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6757,7 +6894,7 @@ func (x *LeaseRow) String() string {
 func (*LeaseRow) ProtoMessage() {}
 
 func (x *LeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6770,7 +6907,7 @@ func (x *LeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRow.ProtoReflect.Descriptor instead.
 func (*LeaseRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *LeaseRow) GetLease() *pb.Lease {
@@ -6880,7 +7017,7 @@ type QueueAnswer struct {
 
 func (x *QueueAnswer) Reset() {
 	*x = QueueAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6892,7 +7029,7 @@ func (x *QueueAnswer) String() string {
 func (*QueueAnswer) ProtoMessage() {}
 
 func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6905,7 +7042,7 @@ func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueAnswer.ProtoReflect.Descriptor instead.
 func (*QueueAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *QueueAnswer) GetCounts() *pb.NamespaceCounts {
@@ -7000,7 +7137,7 @@ type AdviceAnswer struct {
 
 func (x *AdviceAnswer) Reset() {
 	*x = AdviceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7012,7 +7149,7 @@ func (x *AdviceAnswer) String() string {
 func (*AdviceAnswer) ProtoMessage() {}
 
 func (x *AdviceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7025,7 +7162,7 @@ func (x *AdviceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdviceAnswer.ProtoReflect.Descriptor instead.
 func (*AdviceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AdviceAnswer) GetNotices() []*Notice {
@@ -7088,7 +7225,7 @@ type Withdrawn struct {
 
 func (x *Withdrawn) Reset() {
 	*x = Withdrawn{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7100,7 +7237,7 @@ func (x *Withdrawn) String() string {
 func (*Withdrawn) ProtoMessage() {}
 
 func (x *Withdrawn) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7113,7 +7250,7 @@ func (x *Withdrawn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Withdrawn.ProtoReflect.Descriptor instead.
 func (*Withdrawn) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Withdrawn) GetOutdated() uint64 {
@@ -7177,7 +7314,7 @@ type Stranded struct {
 
 func (x *Stranded) Reset() {
 	*x = Stranded{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7189,7 +7326,7 @@ func (x *Stranded) String() string {
 func (*Stranded) ProtoMessage() {}
 
 func (x *Stranded) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7202,7 +7339,7 @@ func (x *Stranded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stranded.ProtoReflect.Descriptor instead.
 func (*Stranded) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Stranded) GetItems() uint64 {
@@ -7242,7 +7379,7 @@ type Feeders struct {
 
 func (x *Feeders) Reset() {
 	*x = Feeders{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7254,7 +7391,7 @@ func (x *Feeders) String() string {
 func (*Feeders) ProtoMessage() {}
 
 func (x *Feeders) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7267,7 +7404,7 @@ func (x *Feeders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Feeders.ProtoReflect.Descriptor instead.
 func (*Feeders) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Feeders) GetAwaited() uint64 {
@@ -7333,7 +7470,7 @@ type ResultsAnswer struct {
 
 func (x *ResultsAnswer) Reset() {
 	*x = ResultsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7345,7 +7482,7 @@ func (x *ResultsAnswer) String() string {
 func (*ResultsAnswer) ProtoMessage() {}
 
 func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7358,7 +7495,7 @@ func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
 func (*ResultsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ResultsAnswer) GetItems() []*ItemResult {
@@ -7409,7 +7546,7 @@ type RemovedCount struct {
 
 func (x *RemovedCount) Reset() {
 	*x = RemovedCount{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7421,7 +7558,7 @@ func (x *RemovedCount) String() string {
 func (*RemovedCount) ProtoMessage() {}
 
 func (x *RemovedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7434,7 +7571,7 @@ func (x *RemovedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedCount.ProtoReflect.Descriptor instead.
 func (*RemovedCount) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RemovedCount) GetAtLeast() uint64 {
@@ -7498,7 +7635,7 @@ type ItemResult struct {
 
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7510,7 +7647,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7523,7 +7660,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -7748,7 +7885,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7760,7 +7897,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7773,7 +7910,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -7818,7 +7955,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7830,7 +7967,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7843,7 +7980,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -7910,7 +8047,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7922,7 +8059,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7935,7 +8072,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -8055,7 +8192,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8067,7 +8204,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8080,7 +8217,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Room) GetBoardBytes() uint64 {
@@ -8148,7 +8285,7 @@ type RoomUse struct {
 
 func (x *RoomUse) Reset() {
 	*x = RoomUse{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8160,7 +8297,7 @@ func (x *RoomUse) String() string {
 func (*RoomUse) ProtoMessage() {}
 
 func (x *RoomUse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8173,7 +8310,7 @@ func (x *RoomUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
 func (*RoomUse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RoomUse) GetPrincipal() string {
@@ -8237,7 +8374,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8249,7 +8386,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8262,7 +8399,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -8309,7 +8446,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8321,7 +8458,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8334,7 +8471,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -8405,7 +8542,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8417,7 +8554,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8430,7 +8567,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -8471,7 +8608,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8483,7 +8620,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8496,7 +8633,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -8532,7 +8669,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8544,7 +8681,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8557,7 +8694,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *BoardRow) GetName() string {
@@ -8653,7 +8790,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8665,7 +8802,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8678,7 +8815,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -8766,7 +8903,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8778,7 +8915,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8791,7 +8928,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -8942,7 +9079,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8954,7 +9091,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8967,7 +9104,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -9025,7 +9162,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9037,7 +9174,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9050,7 +9187,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -9104,7 +9241,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9116,7 +9253,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9129,7 +9266,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -9192,7 +9329,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9204,7 +9341,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9217,7 +9354,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -9259,7 +9396,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9271,7 +9408,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9284,7 +9421,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -9360,7 +9497,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9372,7 +9509,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9385,7 +9522,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -9413,7 +9550,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9425,7 +9562,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9438,7 +9575,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -9476,7 +9613,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9488,7 +9625,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9501,7 +9638,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -9545,7 +9682,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9557,7 +9694,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9570,7 +9707,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -9616,7 +9753,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9628,7 +9765,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9641,7 +9778,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -9703,7 +9840,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9715,7 +9852,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9728,7 +9865,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -9756,7 +9893,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9768,7 +9905,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9781,7 +9918,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -9824,7 +9961,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9836,7 +9973,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9849,7 +9986,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -9951,7 +10088,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9963,7 +10100,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9976,7 +10113,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 type SessionResponse struct {
@@ -10004,7 +10141,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10016,7 +10153,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10029,7 +10166,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -10133,7 +10270,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10145,7 +10282,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10158,7 +10295,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -10196,7 +10333,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10208,7 +10345,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10221,7 +10358,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -10349,7 +10486,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10361,7 +10498,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10374,7 +10511,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -10512,7 +10649,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10524,7 +10661,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10537,7 +10674,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -10565,7 +10702,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10577,7 +10714,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10590,7 +10727,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -10620,7 +10757,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10632,7 +10769,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10645,7 +10782,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -10685,7 +10822,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10697,7 +10834,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10710,7 +10847,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -10729,7 +10866,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10741,7 +10878,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10754,7 +10891,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -10776,7 +10913,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10788,7 +10925,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10801,7 +10938,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -10841,7 +10978,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10853,7 +10990,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10866,7 +11003,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -10887,7 +11024,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10899,7 +11036,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10912,7 +11049,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -10952,7 +11089,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10964,7 +11101,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10977,7 +11114,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -11066,7 +11203,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11078,7 +11215,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11091,7 +11228,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -11152,7 +11289,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11164,7 +11301,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11177,7 +11314,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -11198,7 +11335,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11210,7 +11347,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11223,7 +11360,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -11256,7 +11393,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11268,7 +11405,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11281,7 +11418,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -11316,7 +11453,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11328,7 +11465,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11341,7 +11478,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -11479,7 +11616,7 @@ type MemoryBudget struct {
 
 func (x *MemoryBudget) Reset() {
 	*x = MemoryBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11491,7 +11628,7 @@ func (x *MemoryBudget) String() string {
 func (*MemoryBudget) ProtoMessage() {}
 
 func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11504,7 +11641,7 @@ func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
 func (*MemoryBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *MemoryBudget) GetBudgetBytes() uint64 {
@@ -11573,7 +11710,7 @@ type DiskBudget struct {
 
 func (x *DiskBudget) Reset() {
 	*x = DiskBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11585,7 +11722,7 @@ func (x *DiskBudget) String() string {
 func (*DiskBudget) ProtoMessage() {}
 
 func (x *DiskBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11598,7 +11735,7 @@ func (x *DiskBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiskBudget.ProtoReflect.Descriptor instead.
 func (*DiskBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *DiskBudget) GetBudgetBytes() uint64 {
@@ -11707,7 +11844,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11719,7 +11856,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11732,7 +11869,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *NodeState) GetId() string {
@@ -12041,7 +12178,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12053,7 +12190,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12066,7 +12203,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RoundTrip) GetNodeId() string {
@@ -12110,7 +12247,7 @@ type BackupState struct {
 
 func (x *BackupState) Reset() {
 	*x = BackupState{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12122,7 +12259,7 @@ func (x *BackupState) String() string {
 func (*BackupState) ProtoMessage() {}
 
 func (x *BackupState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12135,7 +12272,7 @@ func (x *BackupState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupState.ProtoReflect.Descriptor instead.
 func (*BackupState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *BackupState) GetEveryMs() int64 {
@@ -12223,7 +12360,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12235,7 +12372,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12248,7 +12385,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 type NodesResponse struct {
@@ -12260,7 +12397,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12272,7 +12409,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12285,7 +12422,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -12304,7 +12441,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12316,7 +12453,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12329,7 +12466,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *AddRequest) GetName() string {
@@ -12348,7 +12485,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12360,7 +12497,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12373,7 +12510,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -12393,7 +12530,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12405,7 +12542,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12418,7 +12555,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -12444,7 +12581,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12456,7 +12593,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12469,7 +12606,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -12488,7 +12625,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12500,7 +12637,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12513,7 +12650,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -12532,7 +12669,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12544,7 +12681,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12557,7 +12694,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -12576,7 +12713,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12588,7 +12725,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12601,7 +12738,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -12620,7 +12757,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12632,7 +12769,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12645,7 +12782,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -12664,7 +12801,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12676,7 +12813,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12689,7 +12826,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -12708,7 +12845,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12720,7 +12857,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12733,7 +12870,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -12756,7 +12893,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12768,7 +12905,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12781,7 +12918,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -12832,7 +12969,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12844,7 +12981,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12857,7 +12994,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -12904,7 +13041,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12916,7 +13053,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12929,7 +13066,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -12950,7 +13087,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12962,7 +13099,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12975,7 +13112,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -13007,7 +13144,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13019,7 +13156,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13032,7 +13169,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 type MembersResponse struct {
@@ -13053,7 +13190,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13065,7 +13202,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13078,7 +13215,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -13162,7 +13299,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13174,7 +13311,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13187,7 +13324,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -13224,7 +13361,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13236,7 +13373,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13249,7 +13386,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -13304,7 +13441,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13316,7 +13453,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13329,7 +13466,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -13406,7 +13543,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13418,7 +13555,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13431,7 +13568,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -13466,7 +13603,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13478,7 +13615,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13491,7 +13628,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -13527,7 +13664,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13539,7 +13676,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13552,7 +13689,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -13594,7 +13731,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13606,7 +13743,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13619,7 +13756,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -13659,7 +13796,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13671,7 +13808,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13684,7 +13821,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -13742,7 +13879,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13754,7 +13891,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13767,7 +13904,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -13814,7 +13951,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13826,7 +13963,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13839,7 +13976,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -13859,7 +13996,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13871,7 +14008,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13884,7 +14021,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -13910,7 +14047,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13922,7 +14059,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13935,7 +14072,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -13955,7 +14092,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13967,7 +14104,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13980,7 +14117,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -14006,7 +14143,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[154]
+	mi := &file_transport_pb_service_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14018,7 +14155,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[154]
+	mi := &file_transport_pb_service_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14031,7 +14168,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{154}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -14052,7 +14189,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[155]
+	mi := &file_transport_pb_service_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14064,7 +14201,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[155]
+	mi := &file_transport_pb_service_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14077,7 +14214,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{155}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -14110,7 +14247,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[156]
+	mi := &file_transport_pb_service_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14122,7 +14259,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[156]
+	mi := &file_transport_pb_service_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14135,7 +14272,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{156}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *NodeStatusRequest) GetUptimeMs() int64 {
@@ -14154,7 +14291,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[157]
+	mi := &file_transport_pb_service_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14166,7 +14303,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[157]
+	mi := &file_transport_pb_service_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14179,7 +14316,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{157}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -14328,13 +14465,24 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\fFeedersQuery\x12#\n" +
 	"\rposted_before\x18\x01 \x01(\x04R\fpostedBefore\x12\x1d\n" +
 	"\n" +
-	"under_item\x18\x02 \x01(\tR\tunderItem\"&\n" +
+	"under_item\x18\x02 \x01(\tR\tunderItem\"Y\n" +
 	"\n" +
 	"RulesQuery\x12\x18\n" +
-	"\apattern\x18\x01 \x01(\tR\apattern\"X\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x121\n" +
+	"\x06groups\x18\x02 \x01(\v2\x19.raftboard.v1.GroupsQueryR\x06groups\"e\n" +
+	"\vGroupsQuery\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x14\n" +
+	"\x05spent\x18\x04 \x01(\bR\x05spent\"O\n" +
+	"\n" +
+	"GroupsPage\x12-\n" +
+	"\x06groups\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x06groups\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x8a\x01\n" +
 	"\vRulesAnswer\x12+\n" +
 	"\x05rules\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\x12\x1c\n" +
-	"\tversioned\x18\x02 \x01(\bR\tversioned\"\xd0\x02\n" +
+	"\tversioned\x18\x02 \x01(\bR\tversioned\x120\n" +
+	"\x06groups\x18\x03 \x01(\v2\x18.raftboard.v1.GroupsPageR\x06groups\"\xd0\x02\n" +
 	"\aRuleRow\x121\n" +
 	"\x04rule\x18\x01 \x01(\v2\x1d.raftboard.board.v1.QueueRuleR\x04rule\x12;\n" +
 	"\x06counts\x18\x02 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x18\n" +
@@ -15437,7 +15585,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 158)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 160)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),             // 0: raftboard.v1.Consistency
 	(Change)(0),                  // 1: raftboard.v1.Change
@@ -15455,258 +15603,260 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*QueueQuery)(nil),           // 13: raftboard.v1.QueueQuery
 	(*FeedersQuery)(nil),         // 14: raftboard.v1.FeedersQuery
 	(*RulesQuery)(nil),           // 15: raftboard.v1.RulesQuery
-	(*RulesAnswer)(nil),          // 16: raftboard.v1.RulesAnswer
-	(*RuleRow)(nil),              // 17: raftboard.v1.RuleRow
-	(*EndingsQuery)(nil),         // 18: raftboard.v1.EndingsQuery
-	(*EndingsAnswer)(nil),        // 19: raftboard.v1.EndingsAnswer
-	(*ResultsQuery)(nil),         // 20: raftboard.v1.ResultsQuery
-	(*SearchQuery)(nil),          // 21: raftboard.v1.SearchQuery
-	(*FailuresQuery)(nil),        // 22: raftboard.v1.FailuresQuery
-	(*GraphQuery)(nil),           // 23: raftboard.v1.GraphQuery
-	(*WorkersQuery)(nil),         // 24: raftboard.v1.WorkersQuery
-	(*ActivityQuery)(nil),        // 25: raftboard.v1.ActivityQuery
-	(*ForecastQuery)(nil),        // 26: raftboard.v1.ForecastQuery
-	(*SearchAnswer)(nil),         // 27: raftboard.v1.SearchAnswer
-	(*SearchRow)(nil),            // 28: raftboard.v1.SearchRow
-	(*Preview)(nil),              // 29: raftboard.v1.Preview
-	(*FailuresAnswer)(nil),       // 30: raftboard.v1.FailuresAnswer
-	(*FailureGroup)(nil),         // 31: raftboard.v1.FailureGroup
-	(*GraphAnswer)(nil),          // 32: raftboard.v1.GraphAnswer
-	(*GraphNode)(nil),            // 33: raftboard.v1.GraphNode
-	(*GraphEdge)(nil),            // 34: raftboard.v1.GraphEdge
-	(*WorkersAnswer)(nil),        // 35: raftboard.v1.WorkersAnswer
-	(*Unserved)(nil),             // 36: raftboard.v1.Unserved
-	(*WorkerRow)(nil),            // 37: raftboard.v1.WorkerRow
-	(*ActivityAnswer)(nil),       // 38: raftboard.v1.ActivityAnswer
-	(*ActivityPoint)(nil),        // 39: raftboard.v1.ActivityPoint
-	(*ForecastAnswer)(nil),       // 40: raftboard.v1.ForecastAnswer
-	(*Forecast)(nil),             // 41: raftboard.v1.Forecast
-	(*DesksQuery)(nil),           // 42: raftboard.v1.DesksQuery
-	(*DesksAnswer)(nil),          // 43: raftboard.v1.DesksAnswer
-	(*DescribeQuery)(nil),        // 44: raftboard.v1.DescribeQuery
-	(*StatsQuery)(nil),           // 45: raftboard.v1.StatsQuery
-	(*BoardsQuery)(nil),          // 46: raftboard.v1.BoardsQuery
-	(*ViewQuery)(nil),            // 47: raftboard.v1.ViewQuery
-	(*TraceQuery)(nil),           // 48: raftboard.v1.TraceQuery
-	(*ContentQuery)(nil),         // 49: raftboard.v1.ContentQuery
-	(*DiffQuery)(nil),            // 50: raftboard.v1.DiffQuery
-	(*WhyQuery)(nil),             // 51: raftboard.v1.WhyQuery
-	(*WhoReadQuery)(nil),         // 52: raftboard.v1.WhoReadQuery
-	(*LoopQuery)(nil),            // 53: raftboard.v1.LoopQuery
-	(*PhaseQuery)(nil),           // 54: raftboard.v1.PhaseQuery
-	(*ConflictsQuery)(nil),       // 55: raftboard.v1.ConflictsQuery
-	(*DetectQuery)(nil),          // 56: raftboard.v1.DetectQuery
-	(*PhasesQuery)(nil),          // 57: raftboard.v1.PhasesQuery
-	(*ExecutionsQuery)(nil),      // 58: raftboard.v1.ExecutionsQuery
-	(*ExecutionsAnswer)(nil),     // 59: raftboard.v1.ExecutionsAnswer
-	(*AuditQuery)(nil),           // 60: raftboard.v1.AuditQuery
-	(*ReadResponse)(nil),         // 61: raftboard.v1.ReadResponse
-	(*GetAnswer)(nil),            // 62: raftboard.v1.GetAnswer
-	(*HistoryAnswer)(nil),        // 63: raftboard.v1.HistoryAnswer
-	(*ListItem)(nil),             // 64: raftboard.v1.ListItem
-	(*ListAnswer)(nil),           // 65: raftboard.v1.ListAnswer
-	(*DumpAnswer)(nil),           // 66: raftboard.v1.DumpAnswer
-	(*LeasesAnswer)(nil),         // 67: raftboard.v1.LeasesAnswer
-	(*LeaseRow)(nil),             // 68: raftboard.v1.LeaseRow
-	(*QueueAnswer)(nil),          // 69: raftboard.v1.QueueAnswer
-	(*AdviceAnswer)(nil),         // 70: raftboard.v1.AdviceAnswer
-	(*Withdrawn)(nil),            // 71: raftboard.v1.Withdrawn
-	(*Stranded)(nil),             // 72: raftboard.v1.Stranded
-	(*Feeders)(nil),              // 73: raftboard.v1.Feeders
-	(*ResultsAnswer)(nil),        // 74: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),         // 75: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),           // 76: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),         // 77: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),       // 78: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),          // 79: raftboard.v1.StatsAnswer
-	(*Room)(nil),                 // 80: raftboard.v1.Room
-	(*RoomUse)(nil),              // 81: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),           // 82: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),             // 83: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),           // 84: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),         // 85: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),             // 86: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),           // 87: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),        // 88: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),          // 89: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),             // 90: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),          // 91: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),      // 92: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),         // 93: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),         // 94: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),          // 95: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),        // 96: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),            // 97: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),               // 98: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),            // 99: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),           // 100: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),       // 101: raftboard.v1.SessionRequest
-	(*Cancel)(nil),               // 102: raftboard.v1.Cancel
-	(*SessionResponse)(nil),      // 103: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),              // 104: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),         // 105: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),        // 106: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),       // 107: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),      // 108: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),          // 109: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),          // 110: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),          // 111: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),           // 112: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),             // 113: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),        // 114: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),       // 115: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),         // 116: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),        // 117: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),            // 118: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),        // 119: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),       // 120: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),         // 121: raftboard.v1.MemoryBudget
-	(*DiskBudget)(nil),           // 122: raftboard.v1.DiskBudget
-	(*NodeState)(nil),            // 123: raftboard.v1.NodeState
-	(*RoundTrip)(nil),            // 124: raftboard.v1.RoundTrip
-	(*BackupState)(nil),          // 125: raftboard.v1.BackupState
-	(*NodesRequest)(nil),         // 126: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),        // 127: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),           // 128: raftboard.v1.AddRequest
-	(*AddResponse)(nil),          // 129: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),        // 130: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),       // 131: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),       // 132: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),      // 133: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),        // 134: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),       // 135: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),      // 136: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),     // 137: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),      // 138: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),     // 139: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),      // 140: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),        // 141: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),       // 142: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),      // 143: raftboard.v1.MembersResponse
-	(*Timing)(nil),               // 144: raftboard.v1.Timing
-	(*HelloRequest)(nil),         // 145: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),        // 146: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),        // 147: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),       // 148: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),          // 149: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),         // 150: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),       // 151: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),      // 152: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),         // 153: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),        // 154: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),        // 155: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),       // 156: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),        // 157: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),       // 158: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),    // 159: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil),   // 160: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),           // 161: raftboard.board.v1.Command
-	(*pb.TraceContext)(nil),      // 162: raftboard.board.v1.TraceContext
-	(*pb.Result)(nil),            // 163: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),         // 164: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),         // 165: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),       // 166: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),       // 167: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),            // 168: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),           // 169: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),      // 170: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),        // 171: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),            // 172: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),         // 173: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),         // 174: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),           // 175: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),            // 176: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),           // 177: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),             // 178: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),            // 179: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),        // 180: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),            // 181: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),            // 182: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),          // 183: raftboard.v1.ReviewQuery
-	(*AttachmentsQuery)(nil),     // 184: raftboard.v1.AttachmentsQuery
-	(*StepsQuery)(nil),           // 185: raftboard.v1.StepsQuery
-	(*WaitsQuery)(nil),           // 186: raftboard.v1.WaitsQuery
-	(*TreeQuery)(nil),            // 187: raftboard.v1.TreeQuery
-	(*AdviceQuery)(nil),          // 188: raftboard.v1.AdviceQuery
-	(*ErasureQuery)(nil),         // 189: raftboard.v1.ErasureQuery
-	(*FollowQuery)(nil),          // 190: raftboard.v1.FollowQuery
-	(pb.LeaseState)(0),           // 191: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 192: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 193: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 194: raftboard.board.v1.NamespaceCounts
-	(*pb.Spending)(nil),          // 195: raftboard.board.v1.Spending
-	(*pb.Ended)(nil),             // 196: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 197: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 198: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 199: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 200: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 201: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 202: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 203: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 204: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 205: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 206: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 207: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 208: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 209: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 210: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 211: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 212: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 213: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 214: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 215: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 216: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 217: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 218: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 219: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 220: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 221: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 222: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 223: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 224: raftboard.v1.StepsAnswer
-	(*WaitsAnswer)(nil),          // 225: raftboard.v1.WaitsAnswer
-	(*TreeAnswer)(nil),           // 226: raftboard.v1.TreeAnswer
-	(*ErasureAnswer)(nil),        // 227: raftboard.v1.ErasureAnswer
-	(*FollowAnswer)(nil),         // 228: raftboard.v1.FollowAnswer
-	(*pb.Entry)(nil),             // 229: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 230: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 231: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 232: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 233: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 234: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 235: raftboard.board.v1.Count
-	(*Notice)(nil),               // 236: raftboard.v1.Notice
-	(*StartAdvice)(nil),          // 237: raftboard.v1.StartAdvice
-	(Verdict)(0),                 // 238: raftboard.v1.Verdict
-	(*StuckAdvice)(nil),          // 239: raftboard.v1.StuckAdvice
-	(*pb.Wording)(nil),           // 240: raftboard.board.v1.Wording
-	(*pb.Attachment)(nil),        // 241: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 242: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 243: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 244: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 245: raftboard.board.v1.Backlog
-	(*pb.JobRights)(nil),         // 246: raftboard.board.v1.JobRights
-	(*pb.Counters)(nil),          // 247: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 248: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),             // 249: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 250: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 251: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 252: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 253: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 254: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 255: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 256: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 257: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 258: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 259: raftboard.v1.AttachmentStoreState
-	(*ScrubState)(nil),           // 260: raftboard.v1.ScrubState
-	(*pb.Node)(nil),              // 261: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 262: raftboard.board.v1.Actor
+	(*GroupsQuery)(nil),          // 16: raftboard.v1.GroupsQuery
+	(*GroupsPage)(nil),           // 17: raftboard.v1.GroupsPage
+	(*RulesAnswer)(nil),          // 18: raftboard.v1.RulesAnswer
+	(*RuleRow)(nil),              // 19: raftboard.v1.RuleRow
+	(*EndingsQuery)(nil),         // 20: raftboard.v1.EndingsQuery
+	(*EndingsAnswer)(nil),        // 21: raftboard.v1.EndingsAnswer
+	(*ResultsQuery)(nil),         // 22: raftboard.v1.ResultsQuery
+	(*SearchQuery)(nil),          // 23: raftboard.v1.SearchQuery
+	(*FailuresQuery)(nil),        // 24: raftboard.v1.FailuresQuery
+	(*GraphQuery)(nil),           // 25: raftboard.v1.GraphQuery
+	(*WorkersQuery)(nil),         // 26: raftboard.v1.WorkersQuery
+	(*ActivityQuery)(nil),        // 27: raftboard.v1.ActivityQuery
+	(*ForecastQuery)(nil),        // 28: raftboard.v1.ForecastQuery
+	(*SearchAnswer)(nil),         // 29: raftboard.v1.SearchAnswer
+	(*SearchRow)(nil),            // 30: raftboard.v1.SearchRow
+	(*Preview)(nil),              // 31: raftboard.v1.Preview
+	(*FailuresAnswer)(nil),       // 32: raftboard.v1.FailuresAnswer
+	(*FailureGroup)(nil),         // 33: raftboard.v1.FailureGroup
+	(*GraphAnswer)(nil),          // 34: raftboard.v1.GraphAnswer
+	(*GraphNode)(nil),            // 35: raftboard.v1.GraphNode
+	(*GraphEdge)(nil),            // 36: raftboard.v1.GraphEdge
+	(*WorkersAnswer)(nil),        // 37: raftboard.v1.WorkersAnswer
+	(*Unserved)(nil),             // 38: raftboard.v1.Unserved
+	(*WorkerRow)(nil),            // 39: raftboard.v1.WorkerRow
+	(*ActivityAnswer)(nil),       // 40: raftboard.v1.ActivityAnswer
+	(*ActivityPoint)(nil),        // 41: raftboard.v1.ActivityPoint
+	(*ForecastAnswer)(nil),       // 42: raftboard.v1.ForecastAnswer
+	(*Forecast)(nil),             // 43: raftboard.v1.Forecast
+	(*DesksQuery)(nil),           // 44: raftboard.v1.DesksQuery
+	(*DesksAnswer)(nil),          // 45: raftboard.v1.DesksAnswer
+	(*DescribeQuery)(nil),        // 46: raftboard.v1.DescribeQuery
+	(*StatsQuery)(nil),           // 47: raftboard.v1.StatsQuery
+	(*BoardsQuery)(nil),          // 48: raftboard.v1.BoardsQuery
+	(*ViewQuery)(nil),            // 49: raftboard.v1.ViewQuery
+	(*TraceQuery)(nil),           // 50: raftboard.v1.TraceQuery
+	(*ContentQuery)(nil),         // 51: raftboard.v1.ContentQuery
+	(*DiffQuery)(nil),            // 52: raftboard.v1.DiffQuery
+	(*WhyQuery)(nil),             // 53: raftboard.v1.WhyQuery
+	(*WhoReadQuery)(nil),         // 54: raftboard.v1.WhoReadQuery
+	(*LoopQuery)(nil),            // 55: raftboard.v1.LoopQuery
+	(*PhaseQuery)(nil),           // 56: raftboard.v1.PhaseQuery
+	(*ConflictsQuery)(nil),       // 57: raftboard.v1.ConflictsQuery
+	(*DetectQuery)(nil),          // 58: raftboard.v1.DetectQuery
+	(*PhasesQuery)(nil),          // 59: raftboard.v1.PhasesQuery
+	(*ExecutionsQuery)(nil),      // 60: raftboard.v1.ExecutionsQuery
+	(*ExecutionsAnswer)(nil),     // 61: raftboard.v1.ExecutionsAnswer
+	(*AuditQuery)(nil),           // 62: raftboard.v1.AuditQuery
+	(*ReadResponse)(nil),         // 63: raftboard.v1.ReadResponse
+	(*GetAnswer)(nil),            // 64: raftboard.v1.GetAnswer
+	(*HistoryAnswer)(nil),        // 65: raftboard.v1.HistoryAnswer
+	(*ListItem)(nil),             // 66: raftboard.v1.ListItem
+	(*ListAnswer)(nil),           // 67: raftboard.v1.ListAnswer
+	(*DumpAnswer)(nil),           // 68: raftboard.v1.DumpAnswer
+	(*LeasesAnswer)(nil),         // 69: raftboard.v1.LeasesAnswer
+	(*LeaseRow)(nil),             // 70: raftboard.v1.LeaseRow
+	(*QueueAnswer)(nil),          // 71: raftboard.v1.QueueAnswer
+	(*AdviceAnswer)(nil),         // 72: raftboard.v1.AdviceAnswer
+	(*Withdrawn)(nil),            // 73: raftboard.v1.Withdrawn
+	(*Stranded)(nil),             // 74: raftboard.v1.Stranded
+	(*Feeders)(nil),              // 75: raftboard.v1.Feeders
+	(*ResultsAnswer)(nil),        // 76: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),         // 77: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),           // 78: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),         // 79: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),       // 80: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),          // 81: raftboard.v1.StatsAnswer
+	(*Room)(nil),                 // 82: raftboard.v1.Room
+	(*RoomUse)(nil),              // 83: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),           // 84: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),             // 85: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),           // 86: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),         // 87: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),             // 88: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),           // 89: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),        // 90: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),          // 91: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),             // 92: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),          // 93: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),      // 94: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),         // 95: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),         // 96: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),          // 97: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),        // 98: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),            // 99: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),               // 100: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),            // 101: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),           // 102: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),       // 103: raftboard.v1.SessionRequest
+	(*Cancel)(nil),               // 104: raftboard.v1.Cancel
+	(*SessionResponse)(nil),      // 105: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),              // 106: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),         // 107: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),        // 108: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),       // 109: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),      // 110: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),          // 111: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),          // 112: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),          // 113: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),           // 114: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),             // 115: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),        // 116: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),       // 117: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),         // 118: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),        // 119: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),            // 120: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),        // 121: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),       // 122: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),         // 123: raftboard.v1.MemoryBudget
+	(*DiskBudget)(nil),           // 124: raftboard.v1.DiskBudget
+	(*NodeState)(nil),            // 125: raftboard.v1.NodeState
+	(*RoundTrip)(nil),            // 126: raftboard.v1.RoundTrip
+	(*BackupState)(nil),          // 127: raftboard.v1.BackupState
+	(*NodesRequest)(nil),         // 128: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),        // 129: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),           // 130: raftboard.v1.AddRequest
+	(*AddResponse)(nil),          // 131: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),        // 132: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),       // 133: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),       // 134: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),      // 135: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),        // 136: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),       // 137: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),      // 138: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),     // 139: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),      // 140: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),     // 141: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),      // 142: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),        // 143: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),       // 144: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),      // 145: raftboard.v1.MembersResponse
+	(*Timing)(nil),               // 146: raftboard.v1.Timing
+	(*HelloRequest)(nil),         // 147: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),        // 148: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),        // 149: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),       // 150: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),          // 151: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),         // 152: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),       // 153: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 154: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),         // 155: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),        // 156: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),        // 157: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),       // 158: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),        // 159: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),       // 160: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),    // 161: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil),   // 162: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),           // 163: raftboard.board.v1.Command
+	(*pb.TraceContext)(nil),      // 164: raftboard.board.v1.TraceContext
+	(*pb.Result)(nil),            // 165: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 166: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 167: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 168: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 169: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 170: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 171: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 172: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 173: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 174: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 175: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 176: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 177: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 178: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 179: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 180: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 181: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 182: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 183: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 184: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 185: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 186: raftboard.v1.AttachmentsQuery
+	(*StepsQuery)(nil),           // 187: raftboard.v1.StepsQuery
+	(*WaitsQuery)(nil),           // 188: raftboard.v1.WaitsQuery
+	(*TreeQuery)(nil),            // 189: raftboard.v1.TreeQuery
+	(*AdviceQuery)(nil),          // 190: raftboard.v1.AdviceQuery
+	(*ErasureQuery)(nil),         // 191: raftboard.v1.ErasureQuery
+	(*FollowQuery)(nil),          // 192: raftboard.v1.FollowQuery
+	(pb.LeaseState)(0),           // 193: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 194: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 195: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 196: raftboard.board.v1.NamespaceCounts
+	(*pb.Spending)(nil),          // 197: raftboard.board.v1.Spending
+	(*pb.Ended)(nil),             // 198: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 199: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 200: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 201: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 202: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 203: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 204: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 205: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 206: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 207: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 208: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 209: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 210: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 211: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 212: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 213: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 214: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 215: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 216: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 217: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 218: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 219: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 220: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 221: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 222: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 223: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 224: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 225: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 226: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 227: raftboard.v1.WaitsAnswer
+	(*TreeAnswer)(nil),           // 228: raftboard.v1.TreeAnswer
+	(*ErasureAnswer)(nil),        // 229: raftboard.v1.ErasureAnswer
+	(*FollowAnswer)(nil),         // 230: raftboard.v1.FollowAnswer
+	(*pb.Entry)(nil),             // 231: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 232: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 233: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 234: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 235: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 236: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 237: raftboard.board.v1.Count
+	(*Notice)(nil),               // 238: raftboard.v1.Notice
+	(*StartAdvice)(nil),          // 239: raftboard.v1.StartAdvice
+	(Verdict)(0),                 // 240: raftboard.v1.Verdict
+	(*StuckAdvice)(nil),          // 241: raftboard.v1.StuckAdvice
+	(*pb.Wording)(nil),           // 242: raftboard.board.v1.Wording
+	(*pb.Attachment)(nil),        // 243: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 244: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 245: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 246: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 247: raftboard.board.v1.Backlog
+	(*pb.JobRights)(nil),         // 248: raftboard.board.v1.JobRights
+	(*pb.Counters)(nil),          // 249: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 250: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),             // 251: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 252: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 253: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 254: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 255: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 256: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 257: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 258: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 259: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 260: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 261: raftboard.v1.AttachmentStoreState
+	(*ScrubState)(nil),           // 262: raftboard.v1.ScrubState
+	(*pb.Node)(nil),              // 263: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 264: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	161, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	162, // 1: raftboard.v1.ApplyRequest.trace:type_name -> raftboard.board.v1.TraceContext
-	163, // 2: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	163, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	164, // 1: raftboard.v1.ApplyRequest.trace:type_name -> raftboard.board.v1.TraceContext
+	165, // 2: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	3,   // 3: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 4: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	7,   // 5: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -15715,354 +15865,357 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	10,  // 8: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
 	11,  // 9: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
 	12,  // 10: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
-	44,  // 11: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
-	45,  // 12: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
-	46,  // 13: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
-	53,  // 14: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
-	47,  // 15: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
-	48,  // 16: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
-	49,  // 17: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
-	52,  // 18: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
-	51,  // 19: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
-	50,  // 20: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
+	46,  // 11: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
+	47,  // 12: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
+	48,  // 13: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
+	55,  // 14: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
+	49,  // 15: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
+	50,  // 16: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
+	51,  // 17: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
+	54,  // 18: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
+	53,  // 19: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
+	52,  // 20: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
 	13,  // 21: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
-	20,  // 22: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
-	21,  // 23: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
-	54,  // 24: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
-	57,  // 25: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
-	55,  // 26: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
-	56,  // 27: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
-	60,  // 28: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
-	58,  // 29: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	164, // 30: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	165, // 31: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	166, // 32: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	167, // 33: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	168, // 34: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	169, // 35: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	170, // 36: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	171, // 37: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	172, // 38: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	173, // 39: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
-	42,  // 40: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	174, // 41: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	22,  // 22: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
+	23,  // 23: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
+	56,  // 24: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
+	59,  // 25: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
+	57,  // 26: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
+	58,  // 27: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
+	62,  // 28: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
+	60,  // 29: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
+	166, // 30: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	167, // 31: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	168, // 32: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	169, // 33: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	170, // 34: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	171, // 35: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	172, // 36: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	173, // 37: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	174, // 38: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	175, // 39: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	44,  // 40: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
+	176, // 41: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
 	15,  // 42: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
-	18,  // 43: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
-	22,  // 44: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
-	23,  // 45: raftboard.v1.ReadRequest.graph:type_name -> raftboard.v1.GraphQuery
-	24,  // 46: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
-	25,  // 47: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
-	26,  // 48: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	175, // 49: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	176, // 50: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	177, // 51: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	178, // 52: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	179, // 53: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
-	180, // 54: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
-	181, // 55: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
-	182, // 56: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	183, // 57: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	184, // 58: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	185, // 59: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
-	186, // 60: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
-	187, // 61: raftboard.v1.ReadRequest.tree:type_name -> raftboard.v1.TreeQuery
-	188, // 62: raftboard.v1.ReadRequest.advice:type_name -> raftboard.v1.AdviceQuery
-	189, // 63: raftboard.v1.ReadRequest.erasure:type_name -> raftboard.v1.ErasureQuery
-	190, // 64: raftboard.v1.ReadRequest.follow:type_name -> raftboard.v1.FollowQuery
-	191, // 65: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	192, // 66: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	20,  // 43: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
+	24,  // 44: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
+	25,  // 45: raftboard.v1.ReadRequest.graph:type_name -> raftboard.v1.GraphQuery
+	26,  // 46: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
+	27,  // 47: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
+	28,  // 48: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
+	177, // 49: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	178, // 50: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	179, // 51: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	180, // 52: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	181, // 53: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	182, // 54: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	183, // 55: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
+	184, // 56: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
+	185, // 57: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	186, // 58: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	187, // 59: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
+	188, // 60: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
+	189, // 61: raftboard.v1.ReadRequest.tree:type_name -> raftboard.v1.TreeQuery
+	190, // 62: raftboard.v1.ReadRequest.advice:type_name -> raftboard.v1.AdviceQuery
+	191, // 63: raftboard.v1.ReadRequest.erasure:type_name -> raftboard.v1.ErasureQuery
+	192, // 64: raftboard.v1.ReadRequest.follow:type_name -> raftboard.v1.FollowQuery
+	193, // 65: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	194, // 66: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
 	14,  // 67: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
-	17,  // 68: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	193, // 69: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	194, // 70: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	195, // 71: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
-	196, // 72: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	28,  // 73: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	68,  // 74: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	29,  // 75: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	29,  // 76: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	29,  // 77: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	29,  // 78: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	197, // 79: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	31,  // 80: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	33,  // 81: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	34,  // 82: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	198, // 83: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	194, // 84: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	37,  // 85: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	199, // 86: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
-	36,  // 87: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
-	29,  // 88: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	200, // 89: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	39,  // 90: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	41,  // 91: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	201, // 92: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	202, // 93: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	163, // 94: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 95: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	196, // 96: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	62,  // 97: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	63,  // 98: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	65,  // 99: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	66,  // 100: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	67,  // 101: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	77,  // 102: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	78,  // 103: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	79,  // 104: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	85,  // 105: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	100, // 106: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	87,  // 107: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	89,  // 108: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	88,  // 109: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	96,  // 110: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	97,  // 111: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	84,  // 112: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	69,  // 113: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	74,  // 114: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 115: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	91,  // 116: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	94,  // 117: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	92,  // 118: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	93,  // 119: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	95,  // 120: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	59,  // 121: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	203, // 122: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	204, // 123: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	205, // 124: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	206, // 125: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	207, // 126: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	208, // 127: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	209, // 128: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	210, // 129: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	211, // 130: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	212, // 131: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	43,  // 132: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	213, // 133: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 134: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 135: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 136: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 137: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 138: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	38,  // 139: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	40,  // 140: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	214, // 141: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	215, // 142: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	216, // 143: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	217, // 144: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	218, // 145: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	219, // 146: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	220, // 147: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	221, // 148: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	222, // 149: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	223, // 150: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	224, // 151: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	225, // 152: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
-	226, // 153: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
-	70,  // 154: raftboard.v1.ReadResponse.advice:type_name -> raftboard.v1.AdviceAnswer
-	227, // 155: raftboard.v1.ReadResponse.erasure:type_name -> raftboard.v1.ErasureAnswer
-	228, // 156: raftboard.v1.ReadResponse.follow:type_name -> raftboard.v1.FollowAnswer
-	229, // 157: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	230, // 158: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	231, // 159: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	197, // 160: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	232, // 161: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	229, // 162: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	197, // 163: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	64,  // 164: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	229, // 165: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	230, // 166: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	197, // 167: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	68,  // 168: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	230, // 169: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	198, // 170: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	233, // 171: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	234, // 172: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	194, // 173: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	230, // 174: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 175: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	235, // 176: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	73,  // 177: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	72,  // 178: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	71,  // 179: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
-	236, // 180: raftboard.v1.AdviceAnswer.notices:type_name -> raftboard.v1.Notice
-	237, // 181: raftboard.v1.AdviceAnswer.start:type_name -> raftboard.v1.StartAdvice
-	238, // 182: raftboard.v1.AdviceAnswer.verdict:type_name -> raftboard.v1.Verdict
-	69,  // 183: raftboard.v1.AdviceAnswer.queue:type_name -> raftboard.v1.QueueAnswer
-	239, // 184: raftboard.v1.AdviceAnswer.stuck:type_name -> raftboard.v1.StuckAdvice
-	240, // 185: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
-	76,  // 186: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	75,  // 187: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	76,  // 188: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
-	197, // 189: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	197, // 190: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	198, // 191: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	234, // 192: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	241, // 193: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	241, // 194: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	242, // 195: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	235, // 196: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	240, // 197: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
-	243, // 198: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	244, // 199: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	194, // 200: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	245, // 201: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	80,  // 202: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	246, // 203: raftboard.v1.DescribeAnswer.job:type_name -> raftboard.board.v1.JobRights
-	247, // 204: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	194, // 205: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	243, // 206: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	248, // 207: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	82,  // 208: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	81,  // 209: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	240, // 210: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	231, // 211: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	249, // 212: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 213: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	229, // 214: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	229, // 215: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	197, // 216: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	197, // 217: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	83,  // 218: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	86,  // 219: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	250, // 220: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	197, // 221: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	229, // 222: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	197, // 223: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	90,  // 224: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	99,  // 225: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	229, // 226: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	251, // 227: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	252, // 228: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	253, // 229: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	254, // 230: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	91,  // 231: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	255, // 232: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	99,  // 233: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	98,  // 234: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	233, // 235: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	235, // 236: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	234, // 237: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	240, // 238: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	256, // 239: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	257, // 240: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	230, // 241: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 242: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 243: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	102, // 244: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	101, // 245: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 246: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	61,  // 247: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	104, // 248: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	103, // 249: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	143, // 250: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 251: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	192, // 252: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	109, // 253: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	229, // 254: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	110, // 255: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	111, // 256: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	113, // 257: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	163, // 258: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	197, // 259: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	143, // 260: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	105, // 261: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	106, // 262: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	112, // 263: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	243, // 264: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	229, // 265: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	197, // 266: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	116, // 267: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	117, // 268: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	118, // 269: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	258, // 270: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	250, // 271: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	123, // 272: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 273: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	86,  // 274: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	121, // 275: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 276: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 277: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	125, // 278: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	124, // 279: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	259, // 280: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	260, // 281: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
-	123, // 282: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 283: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	121, // 284: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	122, // 285: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 286: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	261, // 287: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	262, // 288: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	261, // 289: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 290: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	261, // 291: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 292: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	261, // 293: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	144, // 294: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	261, // 295: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	261, // 296: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	144, // 297: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	261, // 298: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	161, // 299: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	151, // 300: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	163, // 301: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 302: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	152, // 303: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	163, // 304: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	123, // 305: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	101, // 306: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 307: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 308: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	105, // 309: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	107, // 310: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	114, // 311: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	119, // 312: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	126, // 313: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	128, // 314: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	130, // 315: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	132, // 316: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	134, // 317: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	136, // 318: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	138, // 319: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	140, // 320: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	142, // 321: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	145, // 322: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	147, // 323: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	149, // 324: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	151, // 325: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	153, // 326: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	155, // 327: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	159, // 328: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	157, // 329: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	103, // 330: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 331: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	61,  // 332: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	106, // 333: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	108, // 334: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	115, // 335: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	120, // 336: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	127, // 337: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	129, // 338: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	131, // 339: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	133, // 340: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	135, // 341: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	137, // 342: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	139, // 343: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	141, // 344: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	143, // 345: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	146, // 346: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	148, // 347: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	150, // 348: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	152, // 349: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	154, // 350: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	156, // 351: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	160, // 352: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	158, // 353: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	330, // [330:354] is the sub-list for method output_type
-	306, // [306:330] is the sub-list for method input_type
-	306, // [306:306] is the sub-list for extension type_name
-	306, // [306:306] is the sub-list for extension extendee
-	0,   // [0:306] is the sub-list for field type_name
+	16,  // 68: raftboard.v1.RulesQuery.groups:type_name -> raftboard.v1.GroupsQuery
+	19,  // 69: raftboard.v1.GroupsPage.groups:type_name -> raftboard.v1.RuleRow
+	19,  // 70: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	17,  // 71: raftboard.v1.RulesAnswer.groups:type_name -> raftboard.v1.GroupsPage
+	195, // 72: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	196, // 73: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	197, // 74: raftboard.v1.RuleRow.shared_budgets:type_name -> raftboard.board.v1.Spending
+	198, // 75: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	30,  // 76: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	70,  // 77: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	31,  // 78: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	31,  // 79: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	31,  // 80: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	31,  // 81: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	199, // 82: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	33,  // 83: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	35,  // 84: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	36,  // 85: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	200, // 86: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	196, // 87: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	39,  // 88: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	201, // 89: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	38,  // 90: raftboard.v1.WorkersAnswer.unserved:type_name -> raftboard.v1.Unserved
+	31,  // 91: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	202, // 92: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	41,  // 93: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	43,  // 94: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	203, // 95: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	204, // 96: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	165, // 97: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 98: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	198, // 99: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	64,  // 100: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	65,  // 101: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	67,  // 102: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	68,  // 103: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	69,  // 104: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	79,  // 105: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	80,  // 106: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	81,  // 107: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	87,  // 108: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	102, // 109: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	89,  // 110: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	91,  // 111: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	90,  // 112: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	98,  // 113: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	99,  // 114: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	86,  // 115: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	71,  // 116: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	76,  // 117: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	29,  // 118: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	93,  // 119: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	96,  // 120: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	94,  // 121: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	95,  // 122: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	97,  // 123: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	61,  // 124: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	205, // 125: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	206, // 126: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	207, // 127: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	208, // 128: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	209, // 129: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	210, // 130: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	211, // 131: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	212, // 132: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	213, // 133: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	214, // 134: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	45,  // 135: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	215, // 136: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	18,  // 137: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	21,  // 138: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	32,  // 139: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	34,  // 140: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	37,  // 141: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	40,  // 142: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	42,  // 143: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	216, // 144: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	217, // 145: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	218, // 146: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	219, // 147: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	220, // 148: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	221, // 149: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	222, // 150: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	223, // 151: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	224, // 152: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	225, // 153: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	226, // 154: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	227, // 155: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	228, // 156: raftboard.v1.ReadResponse.tree:type_name -> raftboard.v1.TreeAnswer
+	72,  // 157: raftboard.v1.ReadResponse.advice:type_name -> raftboard.v1.AdviceAnswer
+	229, // 158: raftboard.v1.ReadResponse.erasure:type_name -> raftboard.v1.ErasureAnswer
+	230, // 159: raftboard.v1.ReadResponse.follow:type_name -> raftboard.v1.FollowAnswer
+	231, // 160: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	232, // 161: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	233, // 162: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	199, // 163: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	234, // 164: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	231, // 165: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	199, // 166: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	66,  // 167: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	231, // 168: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	232, // 169: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	199, // 170: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	70,  // 171: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	232, // 172: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	200, // 173: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	235, // 174: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	236, // 175: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	196, // 176: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	232, // 177: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	19,  // 178: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	237, // 179: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	75,  // 180: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	74,  // 181: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	73,  // 182: raftboard.v1.QueueAnswer.withdrawn:type_name -> raftboard.v1.Withdrawn
+	238, // 183: raftboard.v1.AdviceAnswer.notices:type_name -> raftboard.v1.Notice
+	239, // 184: raftboard.v1.AdviceAnswer.start:type_name -> raftboard.v1.StartAdvice
+	240, // 185: raftboard.v1.AdviceAnswer.verdict:type_name -> raftboard.v1.Verdict
+	71,  // 186: raftboard.v1.AdviceAnswer.queue:type_name -> raftboard.v1.QueueAnswer
+	241, // 187: raftboard.v1.AdviceAnswer.stuck:type_name -> raftboard.v1.StuckAdvice
+	242, // 188: raftboard.v1.Withdrawn.remedy:type_name -> raftboard.board.v1.Wording
+	78,  // 189: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	77,  // 190: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	78,  // 191: raftboard.v1.ResultsAnswer.left_out:type_name -> raftboard.v1.ItemResult
+	199, // 192: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	199, // 193: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	200, // 194: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	236, // 195: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	243, // 196: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	243, // 197: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	244, // 198: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	237, // 199: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	242, // 200: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
+	245, // 201: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	246, // 202: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	196, // 203: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	247, // 204: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	82,  // 205: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	248, // 206: raftboard.v1.DescribeAnswer.job:type_name -> raftboard.board.v1.JobRights
+	249, // 207: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	196, // 208: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	245, // 209: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	250, // 210: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	84,  // 211: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	83,  // 212: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	242, // 213: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	233, // 214: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	251, // 215: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 216: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	231, // 217: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	231, // 218: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	199, // 219: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	199, // 220: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	85,  // 221: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	88,  // 222: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	252, // 223: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	199, // 224: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	231, // 225: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	199, // 226: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	92,  // 227: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	101, // 228: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	231, // 229: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	253, // 230: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	254, // 231: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	255, // 232: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	256, // 233: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	93,  // 234: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	257, // 235: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	101, // 236: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	100, // 237: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	235, // 238: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	237, // 239: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	236, // 240: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	242, // 241: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	258, // 242: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	259, // 243: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	232, // 244: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 245: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 246: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	104, // 247: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	103, // 248: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 249: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	63,  // 250: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	106, // 251: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	105, // 252: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	145, // 253: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 254: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	194, // 255: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	111, // 256: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	231, // 257: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	112, // 258: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	113, // 259: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	115, // 260: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	165, // 261: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	199, // 262: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	145, // 263: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	107, // 264: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	108, // 265: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	114, // 266: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	245, // 267: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	231, // 268: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	199, // 269: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	118, // 270: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	119, // 271: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	120, // 272: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	260, // 273: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	252, // 274: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	125, // 275: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 276: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	88,  // 277: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	123, // 278: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	124, // 279: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 280: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	127, // 281: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	126, // 282: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	261, // 283: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	262, // 284: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
+	125, // 285: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 286: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	123, // 287: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	124, // 288: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 289: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	263, // 290: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	264, // 291: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	263, // 292: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	146, // 293: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	263, // 294: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 295: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	263, // 296: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	146, // 297: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	263, // 298: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	263, // 299: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	146, // 300: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	263, // 301: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	163, // 302: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	153, // 303: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	165, // 304: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 305: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	154, // 306: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	165, // 307: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	125, // 308: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	103, // 309: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 310: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 311: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	107, // 312: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	109, // 313: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	116, // 314: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	121, // 315: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	128, // 316: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	130, // 317: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	132, // 318: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	134, // 319: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	136, // 320: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	138, // 321: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	140, // 322: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	142, // 323: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	144, // 324: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	147, // 325: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	149, // 326: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	151, // 327: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	153, // 328: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	155, // 329: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	157, // 330: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	161, // 331: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	159, // 332: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	105, // 333: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 334: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	63,  // 335: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	108, // 336: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	110, // 337: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	117, // 338: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	122, // 339: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	129, // 340: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	131, // 341: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	133, // 342: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	135, // 343: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	137, // 344: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	139, // 345: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	141, // 346: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	143, // 347: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	145, // 348: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	148, // 349: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	150, // 350: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	152, // 351: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	154, // 352: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	156, // 353: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	158, // 354: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	162, // 355: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	160, // 356: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	333, // [333:357] is the sub-list for method output_type
+	309, // [309:333] is the sub-list for method input_type
+	309, // [309:309] is the sub-list for extension type_name
+	309, // [309:309] is the sub-list for extension extendee
+	0,   // [0:309] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -16145,7 +16298,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Follow)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[58].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[60].OneofWrappers = []any{
 		(*ReadResponse_Get)(nil),
 		(*ReadResponse_History)(nil),
 		(*ReadResponse_List)(nil),
@@ -16207,23 +16360,23 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Erasure)(nil),
 		(*ReadResponse_Follow)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[77].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[98].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[79].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[100].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[100].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[102].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[102].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[104].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[103].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[105].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -16231,20 +16384,20 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[112].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[114].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 		(*ExportResponse_Files)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[135].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[137].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   158,
+			NumMessages:   160,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -351,6 +351,13 @@ export type DiskRoom = {
   reference_bytes: number;
 };
 
+export type EachLimits = {
+  overrides: number;
+  budgets?: QueueBudget[];
+  max_running?: number;
+  rate?: Rate;
+};
+
 export type Ended = {
   key: string;
   generation: number;
@@ -1354,6 +1361,7 @@ export type QueueBudget = {
   name: string;
   limit: number;
   spent: number;
+  left: number;
   reserved: number;
   stops: boolean;
   unreported: number;
@@ -1547,9 +1555,14 @@ export type Rule = {
   budgets?: QueueBudget[];
   changed_at?: string;
   counts?: Counts;
+  each?: EachLimits;
+  each_of?: string;
   fair?: boolean;
+  group?: string;
+  has_budget?: boolean;
   holds_back?: string;
   max_running?: number;
+  own?: string[];
   rate?: Rate;
   reason?: string;
   recent_grants?: number;
@@ -2820,6 +2833,38 @@ export interface Answers {
     changed: number;
     replayed?: boolean;
     rules?: Rule[];
+  };
+  /** GET /v1/boards/{board}/queues/groups */
+  listQueueGroups: {
+    rev: number;
+    groups: Rule[];
+    next?: string;
+  };
+  /** GET /v1/boards/{board}/queues/groups/{group} */
+  getQueueGroup: {
+    rev: number;
+    pattern: string;
+    paused: boolean;
+    open: boolean;
+    running: number;
+    author: string;
+    budgets?: QueueBudget[];
+    changed_at?: string;
+    counts?: Counts;
+    each?: EachLimits;
+    each_of?: string;
+    fair?: boolean;
+    group?: string;
+    has_budget?: boolean;
+    holds_back?: string;
+    max_running?: number;
+    own?: string[];
+    rate?: Rate;
+    reason?: string;
+    recent_grants?: number;
+    shared_budgets?: SharedBudget[];
+    version?: number;
+    warning?: string;
   };
   /** GET /v1/boards/{board}/readers */
   listReaders: {

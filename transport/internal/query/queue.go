@@ -59,7 +59,7 @@ func queueOf(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirep
 	}
 	isOneItem := pattern.Literal() && out.Counts.Entries > 0 // no other item can come under its key
 	out.Open = !isOneItem && b.OpenRule(pattern) != ""
-	out.Rules = ruleRows(b, pattern)
+	out.Rules = append(ruleRows(b, pattern), spentGroupRows(b, pattern)...)
 	// Owed items are those that triggers have yet to post. Blocked includes them, so that whoever waits for the queue waits for them too.
 	out.Owed = b.OwedItems(pattern)
 	out.Counts.Blocked += out.Owed

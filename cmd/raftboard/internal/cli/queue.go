@@ -30,6 +30,10 @@ func (c *Console) BudgetStopText(rule *boardpb.QueueRule) string {
 	if s == nil {
 		return ""
 	}
+	if rule.Group != "" {
+		return c.Hint("has $spent, so its items do not start; to raise it: {queue-group-budget $pattern $group $budget}", budgettext.Spent(s), rule.EachOf, rule.Group,
+			budgettext.Blank(s.Budget))
+	}
 	return c.Hint("has $spent, so its items do not start; to raise it: {queue-budget $pattern $budget}", budgettext.Spent(s), rule.Pattern, budgettext.Blank(s.Budget))
 }
 

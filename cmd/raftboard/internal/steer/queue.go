@@ -38,7 +38,9 @@ raftboard queue list`},
 type ruleChange struct {
 	pattern       string
 	before, after *wirepb.RuleRow
+	group         *wirepb.RuleRow // afterwards, if the command was about one
 	changed       bool
+	op            *boardpb.QueueSet
 }
 
 // ruleVerb is a command that changes a rule.
@@ -87,13 +89,18 @@ func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) err
 	if err != nil {
 		return err
 	}
-	after, _, err := readRules(ctx, b, op.Pattern, client.ReadOptions{})
+	after, _, err := readRules(ctx, b, op.PatternOfChange(), client.ReadOptions{})
 	if err != nil {
 		a.console.WarnOfLoss("the rule of %s was changed, but it could not be read back", op.Pattern)
 		return err
 	}
 	change := ruleChange{pattern: op.Pattern, before: ruleOf(before, op.Pattern), after: ruleOf(after, op.Pattern),
-		changed: res.GetTally().GetChanged() > 0}
+		changed: res.GetTally().GetChanged() > 0, op: op}
+	for _, row := range after {
+		if row.Rule.EachOf == op.Pattern {
+			change.group = row
+		}
+	}
 	view := render.View{Text: v.summary(change), Names: []string{op.Pattern}, Object: render.From(jsonform.QueueSet(res, after))}
 	if err := a.console.Out.Print(view); err != nil {
 		return err
@@ -109,8 +116,8 @@ func (a *app) adviseOnRule(op *boardpb.QueueSet, v ruleVerb, change ruleChange, 
 		if stop := a.console.BudgetStopText(row.GetRule()); stop != "" && !op.GetPaused() {
 			a.console.Suggest("warning: the queue {word $pattern} $stop", row.Rule.Pattern, stop)
 		}
-		if other := row.GetRule(); other.GetPattern() != op.Pattern && v.remains != nil {
-			if what := v.remains(other, share(other.Pattern, op.Pattern)); what != "" {
+		if other := row.GetRule(); other.GetPattern() != op.Pattern && other.EachOf != op.Pattern && v.remains != nil {
+			if what := v.remains(other, share(other.Pattern, op.PatternOfChange())); what != "" {
 				a.console.Suggest("warning: the rule of {word $other} $what", other.Pattern, what)
 			}
 		}
@@ -122,7 +129,7 @@ func (a *app) adviseOnRule(op *boardpb.QueueSet, v ruleVerb, change ruleChange, 
 		a.console.Warn("warning: %s", warning)
 	}
 	if len(op.Budgets)+len(op.PerJob) > 0 {
-		a.noteSlowStart(change.after.GetRule())
+		a.noteSlowStart(change)
 	}
 	// A new rule that matches no item gets a note. Its items may be posted later, but the pattern may also be mistyped.
 	isNewRule := change.before == nil && change.after != nil
@@ -132,14 +139,25 @@ func (a *app) adviseOnRule(op *boardpb.QueueSet, v ruleVerb, change ruleChange, 
 }
 
 // noteSlowStart tells of budgets that do not know yet what a job costs, since they keep most slots idle at first.
-func (a *app) noteSlowStart(rule *boardpb.QueueRule) {
+func (a *app) noteSlowStart(c ruleChange) {
+	rule := c.after.GetRule()
+	if c.op.Group != "" {
+		rule = c.group.GetRule()
+	} else if c.op.Each {
+		rule = rule.GetEach().AsRule()
+	}
 	told := map[string]bool{}
 	for _, s := range rule.GetBudgets() {
-		if start := budgettext.SlowStart(s); start != "" && !told[s.Budget.Name] {
-			told[s.Budget.Name] = true
-			a.console.Suggest("note: $start; to start more at once, give an estimate: {queue-per-job $pattern $estimate}",
-				start, rule.Pattern, s.Budget.Name+"=AMOUNT")
+		start, estimate := budgettext.SlowStart(s), s.Budget.Name+"=AMOUNT"
+		switch {
+		case start == "" || told[s.Budget.Name]:
+			continue
+		case c.op.Each:
+			a.console.Warn("note: in each group, %s; to start more at once, add --per-job %s", start, estimate)
+		default:
+			a.console.Suggest("note: $start; to start more at once, give an estimate: {queue-per-job $pattern $estimate}", start, rule.Pattern, estimate)
 		}
+		told[s.Budget.Name] = true
 	}
 }
 
@@ -205,6 +223,8 @@ func (a *app) limitCommand() *cobra.Command {
 	var budgets, resets []*boardpb.QueueBudget
 	var perJob []*boardpb.Count
 	var fair *bool
+	var each, inherit bool
+	var group string
 	c := a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "limit PATTERN", Short: "Limit how many items run at once, how fast they start, or what they spend",
 		Long: `The limits hold across all workers. A rate of 100/m lets at most 100 items start within any minute,
 and they may all start at once; write 5/3s to spread them out. Every attempt counts. A limit that you
@@ -220,36 +240,58 @@ start while any of it is left. It also charges that much for a job that crashes 
 limit without a report. Without it, one job starts at first, and more as jobs end.
 
 With --fair, the next item comes from the group with the fewest running items. A group is the first
-segment of the key after the pattern's fixed prefix.`,
+segment of the key after the pattern's fixed prefix.
+
+With --each, the limits and budgets apply to each group apart, and the groups take turns. The
+pattern's first star must then be a whole segment. Limits without --each apply to all groups together,
+on top. --group gives one group other values for the settings that you name, until --inherit.`,
 		Example: `raftboard queue limit 'claims/*' --running 4 --rate 100/m
 raftboard queue limit 'claims/*' --rate none
 raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens=90000/m
-raftboard queue limit 'claims/*' --budget usd=50 --reset usd`},
+raftboard queue limit 'claims/*' --budget usd=50 --reset usd
+raftboard queue limit 'claims/*/**' --each --running 2 --rate 60/m --budget usd=50/30d
+raftboard queue limit 'claims/*/**' --each --group acme --running 10`},
 		set: func(op *boardpb.QueueSet) error {
 			op.MaxRunning, op.Rate, op.Fair = running, rate, fair
 			op.Budgets, op.PerJob, op.ResetBudgets = budgets, perJob, resets
+			op.Each, op.Group, op.Inherit = each, group, inherit
+			if (group != "" || inherit) && (!each || group == "") {
+				return exitcode.Usagef("write it like --each --group acme --running 10, or --each --group acme --inherit", "--group needs --each, and --inherit needs both")
+			}
 			setsPace := running != nil || rate != nil || fair != nil
-			if !setsPace && len(budgets)+len(perJob)+len(resets) == 0 {
+			if !setsPace && !inherit && len(budgets)+len(perJob)+len(resets) == 0 {
 				return exitcode.Usagef(a.console.Hint("give --running 4 or --rate 100/m; {queue-list} shows the limits"), "queue limit needs --running, --rate, --budget, --per-job, --reset or --fair")
 			}
 			return nil
 		},
 		summary: func(c ruleChange) string {
+			if each {
+				return summaryOfEach(c.op, c)
+			}
 			limits := describeLimits(c.after.GetRule())
 			if onlyFair(c.after.GetRule()) {
 				return "the groups of " + c.pattern + " take fair turns"
 			}
 			if len(resets) > 0 {
-				return "reset the sum, and limited " + c.pattern + " to " + limits
+				return "reset the sum, and limited " + c.pattern + " to " + limits + sharedLimitText(c.pattern)
 			}
 			if limits != "" {
-				return "limited " + c.pattern + " to " + limits
+				return "limited " + c.pattern + " to " + limits + sharedLimitText(c.pattern)
+			}
+			if limits := describeEach(c.after.GetRule().GetEach()); limits != "" {
+				return c.pattern + " has no limit for all groups together, and one for " + limits
 			}
 			return c.pattern + " has no limit of its own"
 		},
 		remains: func(other *boardpb.QueueRule, items string) string {
 			limits := describeLimits(other)
 			if limits == "" || onlyFair(other) {
+				limits = ""
+			}
+			if own := describeLimits(other.Each.AsRule()); own != "" {
+				limits = joinSet(", and to ", limits, own+" for each group")
+			}
+			if limits == "" || other.Group != "" && other.Own == nil { // the rule of its pattern says the same
 				return ""
 			}
 			return "also limits " + items + ", to " + limits
@@ -283,6 +325,9 @@ raftboard queue limit 'claims/*' --budget usd=50 --reset usd`},
 		return err
 	})
 	cli.Repeatable(c.Flags(), "budget", "per-job", "reset")
+	c.Flags().BoolVar(&each, "each", false, "apply the limits and budgets to each group apart")
+	c.Flags().Func("group", "with --each, change them only for the group with this `name`", groupName(&group))
+	c.Flags().BoolVar(&inherit, "inherit", false, "give the group of --group the default limits again")
 	c.Flags().BoolFunc("fair", "let groups of items take turns; --fair=false ends that", func(text string) error {
 		on, err := strconv.ParseBool(text)
 		fair = &on

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
 	"raftboard/client/queuetext"
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -21,13 +23,20 @@ import (
 )
 
 func (a *app) listCommand() *cobra.Command {
+	var each bool
+	groups := &wirepb.GroupsQuery{}
 	c := cli.Leaf(cli.Verb{Use: "list [PATTERN]", Short: "List the queues with their rules, and count their items",
 		Long: `There is a row for each leased namespace and each rule, so an item can count in several rows. With a
 pattern, there is a row for it and for each rule that overlaps it. -o wide adds who changed a rule and
 when. -o name and -o jsonl print only the rules. The note of a namespace, or of the pattern, adds up
-what its jobs have counted, in failed attempts too.`,
+what its jobs have counted, in failed attempts too.
+
+With --each, there is a row for each group of the pattern's rule that has ready or running items,
+limits of its own, or spending. --group shows any one group, also to a token for its keys alone.`,
 		Example: `raftboard queue list
-raftboard queue list 'claims/eval-*'`,
+raftboard queue list 'claims/eval-*'
+raftboard queue limit 'claims/*/**' --each --budget usd=50/30d
+raftboard queue list 'claims/*/**' --each --group acme`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil
@@ -35,8 +44,20 @@ raftboard queue list 'claims/eval-*'`,
 			return onePattern(cmd, args)
 		},
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
-			return a.remote.WithinKeys(ctx, "{queue-list $pattern}", args, a.list(ctx, b, cli.AsPattern(cli.First(args))))
+			pattern := cli.AsPattern(cli.First(args))
+			switch ofGroups := each || proto.Size(groups) > 0; {
+			case ofGroups && pattern == "":
+				return exitcode.Usagef(a.console.Hint("give the pattern of a rule; {queue-list} shows them"), "a list of groups needs a PATTERN")
+			case ofGroups:
+				return a.listGroups(ctx, b, pattern, groups)
+			}
+			return a.remote.WithinKeys(ctx, "{queue-list $pattern}", args, a.list(ctx, b, pattern))
 		})})
+	c.Flags().BoolVar(&each, "each", false, "list the groups of the pattern's rule, with what each has spent")
+	c.Flags().Func("group", "show only the group with this `name`", groupName(&groups.Group))
+	c.Flags().BoolVar(&groups.Spent, "spent", false, "list only the groups that have spent a budget")
+	c.Flags().StringVar(&groups.After, "after", "", "list the groups after the one with this `name`")
+	c.Flags().Uint32Var(&groups.Limit, "limit", 0, "list at most this `number` of groups, up to 1000 (default 100)")
 	c.ValidArgsFunction = a.completer.Queues
 	return a.remote.NotingNested(c)
 }
@@ -52,11 +73,7 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 			return err
 		}
 	}
-	heads := []string{"PATTERN", "RULE"}
-	for _, word := range everyStatus().words() {
-		heads = append(heads, strings.ToUpper(word))
-	}
-	view := render.View{Table: &render.Table{Columns: render.Cols(append(heads, "+BY", "+CHANGED", "NOTE")...), Empty: "the board has no leased namespace"}}
+	view := render.View{Table: queueTable("PATTERN", "the board has no leased namespace")}
 	queues := []jsonform.Object{}
 	sums := map[string]string{} // for each pattern, the text that adds up what its jobs have counted
 	for _, p := range patterns {
@@ -69,7 +86,8 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 		queues = append(queues, o)
 		rev = max(rev, read.Rev)
 		sums[p] = queuetext.Counts(queue.GetSums())
-		if ruleOf(rules, p) == nil { // a pattern with a rule gets its row in the next loop
+		hasRule := slices.ContainsFunc(rules, func(row *wirepb.RuleRow) bool { return row.Rule.Pattern == p })
+		if !hasRule { // a pattern with a rule gets its row in the next loop
 			view.Table.Rows = append(view.Table.Rows, queueRow(p, &wirepb.RuleRow{Counts: queue.GetCounts()}, sums[p]))
 		}
 	}
@@ -77,9 +95,17 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 		view.Names = append(view.Names, row.GetRule().GetPattern())
 		view.Table.Rows = append(view.Table.Rows, queueRow(row.GetRule().GetPattern(), row, sums[row.GetRule().GetPattern()]))
 	}
-	slices.SortFunc(view.Table.Rows, func(x, y []render.Cell) int { return strings.Compare(x[0].Text, y[0].Text) })
+	slices.SortStableFunc(view.Table.Rows, func(x, y []render.Cell) int { return strings.Compare(x[0].Text, y[0].Text) })
 	view.SetList(append(jsonform.Rules(rev, rules), jsonform.Obj("queues", queues)...), "rules")
 	return a.console.Out.Print(view)
+}
+
+func queueTable(first, empty string) *render.Table {
+	heads := []string{first, "RULE"}
+	for _, word := range everyStatus().words() {
+		heads = append(heads, strings.ToUpper(word))
+	}
+	return &render.Table{Columns: render.Cols(append(heads, "+BY", "+CHANGED", "NOTE")...), Empty: empty}
 }
 
 // readRules reads the rules that overlap a pattern.
@@ -88,21 +114,22 @@ func readRules(ctx context.Context, b *client.Board, pattern string, opts client
 	return answer.GetRules(), read.Rev, cli.Refused(err)
 }
 
-// ruleOf returns the rule with exactly this pattern, or nil.
+// ruleOf returns the rule with exactly this pattern, or nil. That is never the rule of a group.
 func ruleOf(rows []*wirepb.RuleRow, pattern string) *wirepb.RuleRow {
-	if i := slices.IndexFunc(rows, func(row *wirepb.RuleRow) bool { return row.GetRule().GetPattern() == pattern }); i >= 0 {
+	if i := slices.IndexFunc(rows, func(row *wirepb.RuleRow) bool { return row.Rule.Pattern == pattern && row.Rule.Group == "" }); i >= 0 {
 		return rows[i]
 	}
 	return nil
 }
 
-func queueRow(pattern string, row *wirepb.RuleRow, sums string) []render.Cell {
+// queueRow is the row of a pattern or a group with this name.
+func queueRow(name string, row *wirepb.RuleRow, sums string) []render.Cell {
 	rule := row.GetRule()
 	says := render.Cell{Text: describeRule(rule)}
 	if rule.Stops() {
 		says.Style = render.Warn
 	}
-	cells := []render.Cell{{Text: pattern}, says}
+	cells := []render.Cell{{Text: name}, says}
 	for _, status := range everyStatus() {
 		cells = append(cells, render.Cell{Text: cli.Num(countOf(row.GetCounts(), status))})
 	}
@@ -111,8 +138,14 @@ func queueRow(pattern string, row *wirepb.RuleRow, sums string) []render.Cell {
 	for _, s := range rule.GetBudgets() {
 		note = joinSet("; ", note, budgettext.Spent(s), budgettext.Unreported(s), budgettext.LowEstimate(s))
 	}
+	for _, s := range rule.GetEach().GetBudgets() {
+		note = joinSet("; ", note, budgettext.Unreported(s))
+	}
+	if rule.GetGroup() != "" && name != rule.Group {
+		note = joinSet("; ", "the group "+rule.Group+" of "+rule.EachOf, note)
+	}
 	return append(cells, render.Cell{Text: rule.GetAuthor()}, render.Cell{Text: render.Time(rule.GetWallMs())},
-		render.Cell{Text: joinSet("; ", note, rule.GetReason(), sums)})
+		render.Cell{Text: joinSet("; ", note, describeOverrides(rule), rule.GetReason(), sums)})
 }
 
 // describeRule lists all that a rule says: "paused, open, 4 at once".
@@ -127,7 +160,7 @@ func describeRule(rule *boardpb.QueueRule) string {
 	if rule.GetFinishing() {
 		words = append(words, "finishing")
 	}
-	return joinSet(", ", append(words, describeLimits(rule))...)
+	return joinSet(", ", append(words, describeLimits(rule), describeEach(rule.GetEach()))...)
 }
 
 // describeLimits is "4 at once and 100/m", or "" for a rule without limits.
