@@ -172,6 +172,36 @@ describe("scoped jobs", { timeout: 120_000 }, () => {
     assert.match(String(await outer()), /bolt sees/);
   });
 
+  test("a program that raftboard work has started is confined too, and its token needs no TLS", async () => {
+    const { board, options } = await freshBoard(open);
+    await fill(board);
+    await board.addNamespace("parts/**", "leased");
+    await board.post("jobs/acme/run", 1);
+    const code = `import { connect } from "${import.meta.resolve("raftboard")}";
+      const board = await connect();
+      await connect({ url: "http://node.invalid" }); // It sends nothing, and refuses any other token.
+      const answers = await board.waitFor("part", board.postTo("parts/acme", 1, { child: true }));
+      const read = (group) => board.get("studies/" + group + "/tides").then(() => "read", (error) => error.code);
+      console.log(JSON.stringify([await read("acme"), await read("bolt"), ...Object.values(answers)]));`;
+    const command = [
+      "work",
+      PATTERN,
+      `--scope=${SCOPED.scope}`,
+      "--scope=parts/{group}/**",
+      "--until-empty",
+      "--",
+      process.execPath,
+      "--input-type=module",
+      "-e",
+      code,
+    ];
+    const stop = new AbortController();
+    const parts = board.work("parts/**", () => "part", { signal: stop.signal });
+    await raftboard(`--endpoints=${open.grpc}`, `--board=${options.board}`, ...command).finally(() => stop.abort());
+    await parts;
+    assert.match(JSON.stringify(await board.result("jobs/acme/run")), /read\W+forbidden\W+part/);
+  });
+
   test("a wrong scope stops the worker before it claims", async () => {
     const { operator, worker, options } = await securedBoard();
     await operator.post("jobs/acme/a", 1);
