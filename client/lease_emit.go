@@ -62,14 +62,15 @@ func checkPiece(value []byte) error {
 // emitAlone sends one piece in a command of its own.
 func (l *Loop) emitAlone(ctx context.Context, lease *boardpb.LeaseRef, piece *boardpb.Piece) error {
 	op := &boardpb.Emit{Key: lease.GetKey(), Generation: lease.GetGeneration(), Pieces: []*boardpb.Piece{piece}}
+	command := func() *boardpb.Command { return &boardpb.Command{Loop: l.id, Op: &boardpb.Command_Emit{Emit: op}} }
 	results := l.c.repeatUntilAnswered(ctx, func(ctx context.Context) []*boardpb.Result {
-		res, err := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Emit{Emit: op}})
+		res, err := l.Do(ctx, command())
 		if err != nil {
 			res = resultOf(err)
 		}
 		return []*boardpb.Result{res}
 	})
-	_, err := refusal(results[0])
+	_, err := refusal(l.b.withoutKeyIfNoneIsLeft(ctx, command(), results[0]))
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 	}

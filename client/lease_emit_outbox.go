@@ -20,7 +20,8 @@ const (
 // outbox has the pieces of one lease on their way to the board. Only one part of them is in flight at a time, which keeps their order.
 // The methods reset and flush do nothing on a nil outbox, which is what a job has that emits nothing.
 type outbox struct {
-	lease *Lease
+	lease  *Lease
+	warned sync.Once
 
 	mu       sync.Mutex
 	waiting  []*boardpb.Piece
@@ -169,6 +170,10 @@ func (o *outbox) take() *boardpb.WorkStep {
 func (o *outbox) settle(res *boardpb.Result) {
 	o.lease.loop.answeredInBatch(res)
 	_, refused := refusal(res)
+	// The job may never call Emit again, so its log and its worker hear of a refusal too, unless that only says that the lease is over.
+	if _, leaseIsOver := overBy(refused); refused != nil && !leaseIsOver {
+		o.warned.Do(func() { o.lease.warn("readers miss output that the board has refused: " + refused.Error()) })
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.refused == nil {

@@ -51,8 +51,21 @@ func (b *Board) sendPieces(due []*outbox) {
 	}
 	results := b.c.repeatUntilAnswered(b.c.ctx, func(ctx context.Context) []*boardpb.Result { return b.DoForLoops(ctx, parts) })
 	for i, o := range due {
-		o.settle(results[i])
+		o.settle(b.withoutKeyIfNoneIsLeft(b.c.ctx, commandOf(parts[i]), results[i]))
 	}
+}
+
+// withoutKeyIfNoneIsLeft returns res, unless that says that the caller has used up its idempotency keys. Waiting for one could hold a
+// step or a result up for an hour, so the command then goes without a key, and is not repeated if its answer is lost.
+func (b *Board) withoutKeyIfNoneIsLeft(ctx context.Context, cmd *boardpb.Command, res *boardpb.Result) *boardpb.Result {
+	if res.Code != boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
+		return res
+	}
+	ans, err := b.submit(ctx, cmd)
+	if err != nil {
+		return resultOf(err)
+	}
+	return ans.result
 }
 
 // repeatUntilAnswered calls send under one idempotency key, until the board has decided on each of its commands, or ctx ends.
@@ -68,11 +81,7 @@ func (c *Client) repeatUntilAnswered(ctx context.Context, send func(context.Cont
 	}
 }
 
-// isUndecided tells a missing answer, and the refusals that pass and that the board does not remember under the command's key.
+// isUndecided tells a missing answer, and the refusal of a busy node, which the board does not remember under the command's key.
 func isUndecided(res *boardpb.Result) bool {
-	switch res.Code {
-	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
-		return true
-	}
-	return false
+	return res.Code == boardpb.Code_CODE_UNAVAILABLE || res.Code == boardpb.Code_CODE_LIMIT_REQUESTS
 }

@@ -111,7 +111,8 @@ func TestAStepAndAWaitComeBehindTheirPieces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		seen := func(want string) bool {
-			for events := range b.FollowPages(t.Context(), "jobs/a", client.RunOptions{}) {
+			for events, err := range b.FollowPages(t.Context(), "jobs/a", client.RunOptions{}) {
+				mustWork(t, err)
 				return strings.Contains(fmt.Sprint(events), want)
 			}
 			return false
@@ -195,7 +196,8 @@ func TestARefusedPieceFailsACallAndNotTheResult(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, jobSettings(0, 32<<10), "jobs/a")
-		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+		warnings := 0
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true, OnError: counting(&warnings, "readers miss output")}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 			mustBe(t, l.Emit(ctx, []byte("hello")), client.ErrBadEncoding)
 			mustBe(t, l.Emit(ctx, nil), client.ErrBadEncoding)
 			mustBe(t, l.Emit(ctx, fmt.Appendf(nil, "%q", strings.Repeat("x", boardpb.MaxPieceBytes))), client.ErrTooLarge)
@@ -207,8 +209,24 @@ func TestARefusedPieceFailsACallAndNotTheResult(t *testing.T) {
 			emitText(t, ctx, l, "small")
 			return client.Done{}, err
 		}, "jobs/a 1 done"), nil)
-		if r := b.follow("jobs/a")(); r.gaps != 1 || r.texts[""] != "small" {
-			t.Errorf("the reader has %+v", r)
+		if r := b.follow("jobs/a")(); r.gaps != 1 || r.texts[""] != "small" || warnings != 1 {
+			t.Errorf("the reader has %+v, after %d warnings", r, warnings)
 		}
+	})
+}
+
+func TestPiecesHoldNoResultUpAtTheLimitOfIdempotencyKeys(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0))
+		useUpKeys(t, b.Board)
+		res, err := b.As("producer").Set(t.Context(), "jobs/a", []byte("1"), client.SetOptions{})
+		ok(t, "post", res, err)
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			err := b.AttachLoop(l.Loop().ID()).Emit(ctx, l.For(), []byte(`"attached, "`))
+			emitText(t, ctx, l, "held")
+			return client.Done{}, err
+		}, "jobs/a 1 done"), nil)
+		b.follow("jobs/a")().want(t, map[string]string{"": "attached, held"})
 	})
 }
