@@ -111,6 +111,7 @@ var textFates = map[fate]map[protoreflect.Name]string{
 		"InputGaps":        "outdated_by doubtful_source",
 		"Invalidation":     "ref author acting_for loop execution",
 		"ItemCounts":       "key names",
+		"RemovedCounts":    "pattern",
 		"ItemRef":          "key",
 		"ItemReview":       "key",
 		"JobStep":          "key name author",

@@ -17,6 +17,13 @@ func Sums(counts []*boardpb.Count) (o Object) {
 	return o
 }
 
+// addSums adds what an item has counted alone, and with its descendants.
+func addSums(o *Object, item queuetext.Counted) {
+	o.AddSet("sums", Sums(item.GetSums()))
+	o.AddSet("run_sums", Sums(item.GetRunSums()))
+	o.AddSet("run_partial", item.GetRunPartial())
+}
+
 // processObject says where the process that owns a loop (a session on the board) runs. It is nil for nil.
 func processObject(p *boardpb.Process) Object {
 	if p == nil {

@@ -63,7 +63,7 @@ func traceRow(row *wirepb.TraceRow) Object {
 func Why(rev uint64, key string, answer *wirepb.WhyAnswer, commandOf func(*wirepb.WhyRow) string) Object {
 	o := Obj("rev", rev, "key", key, "rows", Each(answer.GetRows(), func(r *wirepb.WhyRow) Object { return whyRow(r, commandOf(r)) }))
 	o.AddSet("running", attempt(answer.GetRunning()))
-	o.AddSet("sums", Sums(answer.GetSums()))
+	addSums(&o, answer)
 	o.AddSet("landings", Each(answer.GetLandings(), func(l *wirepb.Landing) Object {
 		row := landing(l)
 		row.AddSet("sent_back", queuetext.Superseded(l, answer))

@@ -71,7 +71,7 @@ func ItemResult(item *wirepb.ItemResult) Object {
 	o.AddSet("result_gone", item.ResultGone)
 	o.AddSet("result_withheld", item.ResultWithheld)
 	o.AddSet("landing", landing(item.Landing))
-	o.AddSet("sums", Sums(item.Sums))
+	addSums(&o, item)
 	return o
 }
 

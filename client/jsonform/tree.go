@@ -25,6 +25,7 @@ func treeItem(row *wirepb.TreeRow) Object {
 	o.AddSet("sleeping", row.Sleeping)
 	o.AddSet("forgotten", row.Forgotten)
 	o.AddSet("shared", row.Shared)
+	o.AddSet("partial", row.Partial)
 	o.AddSet("next", row.Next)
 	if row.Removed != wirepb.TreeRow_REMOVED_UNSPECIFIED {
 		o.Add("removed", strings.ToLower(strings.TrimPrefix(row.Removed.String(), "REMOVED_")))

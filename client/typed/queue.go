@@ -94,6 +94,25 @@ type Result[T any] struct {
 	Standing   string // "outdated" or "invalidated"; only ResultsWithOutdated yields such a result
 
 	RepeatedStep string // a step's name that its job used twice, so the value may be wrong; Results also logs that with slog
+
+	// Sums is what all attempts at the item have counted, and RunSums adds its descendants. RunPartial is "limited" if your token is,
+	// and "incomplete" if RunSums may be too low for another reason. [WaitFor] sets none of them.
+	Sums, RunSums map[string]float64
+	RunPartial    string
+}
+
+func (r *Result[T]) setSums(item *wirepb.ItemResult) {
+	byName := func(counts []*boardpb.Count) map[string]float64 {
+		if len(counts) == 0 {
+			return nil
+		}
+		sums := make(map[string]float64, len(counts))
+		for _, c := range counts {
+			sums[c.Name] = c.Value
+		}
+		return sums
+	}
+	r.Sums, r.RunSums, r.RunPartial = byName(item.GetSums()), byName(item.GetRunSums()), item.GetRunPartial()
 }
 
 // Results yields the items of a key or pattern, in the order of their keys. If some are not done, outdated or still to come, it yields only
@@ -129,6 +148,7 @@ func decodeResults[T any](ctx context.Context, b *Board, pattern string, items i
 			}
 			r := Result[T]{Key: item.GetKey(), Ref: item.GetResultRef(), Worker: item.GetWorker(), Warnings: marktext.InputWarnings(notes)}
 			r.RepeatedStep, r.Standing, r.Incomplete = item.GetRepeatedStep(), item.GetStanding(), marktext.IsIncomplete(item, item.GetGaps())
+			r.setSums(item)
 			for _, warning := range marktext.ResultWarnings(item) {
 				warning += b.onThisBoard(" with raftboard retry " + r.Key + " --status done --forget-steps")
 				r.Warnings = append(r.Warnings, warning)

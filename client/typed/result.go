@@ -49,6 +49,7 @@ func waitForResult[T any](ctx context.Context, b *Board, key string, since uint6
 	}
 	r := Result[T]{Key: key, Ref: item.ResultRef, Worker: item.Worker, Warnings: resultwait.Warnings(item), RepeatedStep: item.RepeatedStep,
 		Incomplete: marktext.IsIncomplete(item, item.Gaps)}
+	r.setSums(item)
 	for _, warning := range r.Warnings {
 		slog.Warn("raftboard: "+warning, "item", key)
 	}

@@ -71,15 +71,18 @@ func (s sums) add(item *boardpb.ItemCounts, counted ...*boardpb.AttemptCounts) s
 func (s sums) addNaming(names sums, item *boardpb.ItemCounts, counted ...*boardpb.AttemptCounts) {
 	for _, a := range counted {
 		for i, n := range a.Values {
-			name := item.Names[i]
-			if _, known := names[name]; !known && len(names) >= maxSumNames {
-				name, n = omittedCounts, 1
-			} else if !known {
-				names[name] = [2]float64{}
-			}
-			s.addValue(name, n)
+			s.addNamed(names, item.Names[i], n)
 		}
 	}
+}
+
+func (s sums) addNamed(names sums, name string, n float64) {
+	if _, known := names[name]; !known && len(names) >= maxSumNames {
+		name, n = omittedCounts, 1
+	} else if !known {
+		names[name] = [2]float64{}
+	}
+	s.addValue(name, n)
 }
 
 func (s sums) addValue(name string, n float64) {

@@ -36,15 +36,16 @@ type TreeRow struct {
 	Depth    uint32
 	Own      []*boardpb.Count // of the item alone
 	Counts   *boardpb.NamespaceCounts
-	Sums     []*boardpb.Count
+	Sums     []*boardpb.Count // with those of removed descendants
+	Partial  string           // why Sums may be too low
 	Children uint64
 	Next     string // if its children are listed and more follow, the last key of that page
 
-	LostSome    bool // the totals lack an item that a job had posted or waited for
+	LostSome    bool // Counts lacks an item that a job had posted or waited for
 	LostPerhaps bool // the board has removed items since this one was posted, and any of them may have been a descendant
 
 	parent   *TreeRow
-	sums     sums
+	run      runSums
 	statuses map[boardpb.ItemStatus]uint64
 }
 
@@ -73,16 +74,16 @@ func TreeOf(b *state.Board, key string, pages TreePages) (Tree, *boardpb.Result)
 	return tree, nil
 }
 
-// TreesOf returns a page of the items of a pattern that have children and no parent, in the order of their keys.
+// TreesOf returns a page of the items of a pattern that have or had children, and no parent, in the order of their keys.
 func TreesOf(b *state.Board, pattern, after string, limit uint32) (rows []*TreeRow, next string, r *boardpb.Result) {
 	items, r := itemsOrAll(b, pattern)
-	if r != nil || !b.HasChildItems() {
+	if r != nil || !b.HasChildItems() && !b.HasRunCounts() {
 		return nil, "", r
 	}
 	size, _ := TreePages{Limit: limit}.size(1) // one page always fits
 	parents := state.NewParentFinder(b)
 	b.PeekLeases(max(items.Prefix(), after+"\x00"), func(key string, l *boardpb.Lease) bool {
-		isTop := items.Match(key) && hasChildren(b, l) && visibleParent(b, parents, l) == nil
+		isTop := items.Match(key) && (hasChildren(b, l) || hasRemovedChildren(b, l)) && visibleParent(b, parents, l) == nil
 		if isTop && len(rows) == size {
 			next = rows[size-1].Item.Key
 		} else if isTop {
@@ -105,13 +106,13 @@ func rowsOf(b *state.Board, root string, pages TreePages, size int) []*TreeRow {
 		row := rowOf[i]
 		row.statuses[m.status]++
 		row.LostSome = row.LostSome || m.lostSome
-		item := b.CountsOfItem(m.key)
-		row.sums.addNaming(names, item, item.GetAttempts()...)
+		row.run.add(b, names, m.key, m.left)
 	}
 	lastRemoval := b.LastRemovalPos()
 	for _, row := range slices.Backward(rows) {
 		item := b.CountsOfItem(row.Item.Key)
-		row.Own, row.Sums = sums{}.add(item, item.GetAttempts()...).list(), row.sums.list()
+		row.Own, row.Sums = sums{}.add(item, item.GetAttempts()...).list(), row.run.sums.list()
+		row.Partial = row.run.partial(b)
 		for status, n := range row.statuses {
 			state.CountStatus(row.Counts, status, n)
 		}
@@ -127,7 +128,8 @@ func (row *TreeRow) absorb(child *TreeRow) {
 	for status, n := range child.statuses {
 		row.statuses[status] += n
 	}
-	row.sums.absorb(child.sums)
+	row.run.sums.absorb(child.run.sums)
+	row.run.incomplete = row.run.incomplete || child.run.incomplete
 	row.LostSome = row.LostSome || child.LostSome
 }
 
@@ -148,7 +150,7 @@ func listRows(b *state.Board, members []member, pages TreePages, size int) (rows
 	list = func(at int, parent *TreeRow, depth uint32) {
 		key := members[at].key
 		row := &TreeRow{Item: b.Lease(key), Depth: depth, Counts: &boardpb.NamespaceCounts{}, Children: childCount[at],
-			parent: parent, sums: sums{}, statuses: map[boardpb.ItemStatus]uint64{}}
+			parent: parent, run: runSums{sums: sums{}}, statuses: map[boardpb.ItemStatus]uint64{}}
 		rows, rowOf[at] = append(rows, row), row
 		after, isOpen := pages.Open[key]
 		if !isOpen {

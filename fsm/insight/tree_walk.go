@@ -11,6 +11,7 @@ type member struct {
 	parent   int // its index among the members, or -1 for the root
 	status   boardpb.ItemStatus
 	lostSome bool // an item that its job had posted or waited for was removed
+	left     leftovers
 }
 
 // A walk lists an item and its descendants, each once and behind its parent. It does not recurse, because a chain can be very long.
@@ -48,7 +49,7 @@ func (w *walk) add(key string, parent int) {
 func (w *walk) followLinks(at int) {
 	m := &w.members[at]
 	w.b.PeekLease(m.key, &w.item)
-	m.status = w.item.Status()
+	m.status, m.left = w.item.Status(), leftoversOf(w.b, &w.item)
 	// What was removed may have lain outside a limited token's keys.
 	if w.b.Scope() == nil {
 		m.lostSome = w.b.JobWait(m.key, "").GetLost()

@@ -1321,6 +1321,7 @@ type ItemCounts struct {
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`       // at most 16; a new one goes at the end, so each keeps its index
 	Attempts      []*AttemptCounts       `protobuf:"bytes,3,rep,name=attempts,proto3" json:"attempts,omitempty"` // by rising generation, at most 10; 0 has the sums of those that the item no longer lists
+	Run           *RunCounts             `protobuf:"bytes,4,opt,name=run,proto3" json:"run,omitempty"`           // feature level 7: a job that has had children has a second record, with only the key and this
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1376,6 +1377,126 @@ func (x *ItemCounts) GetAttempts() []*AttemptCounts {
 	return nil
 }
 
+func (x *ItemCounts) GetRun() *RunCounts {
+	if x != nil {
+		return x.Run
+	}
+	return nil
+}
+
+// RunCounts are what the removed descendants of an item have counted.
+type RunCounts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PostedPos     uint64                 `protobuf:"varint,1,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"` // of the item
+	Removed       []*RemovedCounts       `protobuf:"bytes,2,rep,name=removed,proto3" json:"removed,omitempty"`                       // at most 8
+	Incomplete    bool                   `protobuf:"varint,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                // these and its present descendants may not be all that its run has counted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunCounts) Reset() {
+	*x = RunCounts{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunCounts) ProtoMessage() {}
+
+func (x *RunCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunCounts.ProtoReflect.Descriptor instead.
+func (*RunCounts) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *RunCounts) GetPostedPos() uint64 {
+	if x != nil {
+		return x.PostedPos
+	}
+	return 0
+}
+
+func (x *RunCounts) GetRemoved() []*RemovedCounts {
+	if x != nil {
+		return x.Removed
+	}
+	return nil
+}
+
+func (x *RunCounts) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+type RemovedCounts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // it matches the keys of those descendants, so a token that covers it may see the sums
+	Sums          []*Count               `protobuf:"bytes,2,rep,name=sums,proto3" json:"sums,omitempty"`       // at most 64
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemovedCounts) Reset() {
+	*x = RemovedCounts{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemovedCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemovedCounts) ProtoMessage() {}
+
+func (x *RemovedCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemovedCounts.ProtoReflect.Descriptor instead.
+func (*RemovedCounts) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *RemovedCounts) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *RemovedCounts) GetSums() []*Count {
+	if x != nil {
+		return x.Sums
+	}
+	return nil
+}
+
 type AttemptCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
@@ -1388,7 +1509,7 @@ type AttemptCounts struct {
 
 func (x *AttemptCounts) Reset() {
 	*x = AttemptCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1400,7 +1521,7 @@ func (x *AttemptCounts) String() string {
 func (*AttemptCounts) ProtoMessage() {}
 
 func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1413,7 +1534,7 @@ func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptCounts.ProtoReflect.Descriptor instead.
 func (*AttemptCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AttemptCounts) GetGeneration() uint64 {
@@ -1477,7 +1598,7 @@ type FailureStreak struct {
 
 func (x *FailureStreak) Reset() {
 	*x = FailureStreak{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1489,7 +1610,7 @@ func (x *FailureStreak) String() string {
 func (*FailureStreak) ProtoMessage() {}
 
 func (x *FailureStreak) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1502,7 +1623,7 @@ func (x *FailureStreak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureStreak.ProtoReflect.Descriptor instead.
 func (*FailureStreak) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FailureStreak) GetWorker() string {
@@ -1656,7 +1777,7 @@ type GroupStrikes struct {
 
 func (x *GroupStrikes) Reset() {
 	*x = GroupStrikes{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1789,7 @@ func (x *GroupStrikes) String() string {
 func (*GroupStrikes) ProtoMessage() {}
 
 func (x *GroupStrikes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1802,7 @@ func (x *GroupStrikes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStrikes.ProtoReflect.Descriptor instead.
 func (*GroupStrikes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GroupStrikes) GetPrefix() string {
@@ -1717,7 +1838,7 @@ type WorkerHistory struct {
 
 func (x *WorkerHistory) Reset() {
 	*x = WorkerHistory{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[17]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1729,7 +1850,7 @@ func (x *WorkerHistory) String() string {
 func (*WorkerHistory) ProtoMessage() {}
 
 func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[17]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1742,7 +1863,7 @@ func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerHistory.ProtoReflect.Descriptor instead.
 func (*WorkerHistory) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WorkerHistory) GetFirstSuccessTMs() int64 {
@@ -1941,12 +2062,23 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x06per_ms\x18\x03 \x01(\x03R\x05perMs\x12\x16\n" +
 	"\x06amount\x18\x04 \x01(\x01R\x06amount\x12\x19\n" +
 	"\bat_least\x18\x05 \x01(\x01R\aatLeast\x12\"\n" +
-	"\rpaid_by_batch\x18\x06 \x01(\x01R\vpaidByBatch\"s\n" +
+	"\rpaid_by_batch\x18\x06 \x01(\x01R\vpaidByBatch\"\xa4\x01\n" +
 	"\n" +
 	"ItemCounts\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05names\x12=\n" +
-	"\battempts\x18\x03 \x03(\v2!.raftboard.board.v1.AttemptCountsR\battempts\"\x9f\x01\n" +
+	"\battempts\x18\x03 \x03(\v2!.raftboard.board.v1.AttemptCountsR\battempts\x12/\n" +
+	"\x03run\x18\x04 \x01(\v2\x1d.raftboard.board.v1.RunCountsR\x03run\"\x87\x01\n" +
+	"\tRunCounts\x12\x1d\n" +
+	"\n" +
+	"posted_pos\x18\x01 \x01(\x04R\tpostedPos\x12;\n" +
+	"\aremoved\x18\x02 \x03(\v2!.raftboard.board.v1.RemovedCountsR\aremoved\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x03 \x01(\bR\n" +
+	"incomplete\"X\n" +
+	"\rRemovedCounts\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12-\n" +
+	"\x04sums\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\"\x9f\x01\n" +
 	"\rAttemptCounts\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -2022,7 +2154,7 @@ func file_fsm_pb_attempts_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_attempts_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_fsm_pb_attempts_proto_goTypes = []any{
 	(FailureKind)(0),        // 0: raftboard.board.v1.FailureKind
 	(DiskLimit)(0),          // 1: raftboard.board.v1.DiskLimit
@@ -2040,10 +2172,12 @@ var file_fsm_pb_attempts_proto_goTypes = []any{
 	(*LendBudget)(nil),      // 13: raftboard.board.v1.LendBudget
 	(*BudgetCharge)(nil),    // 14: raftboard.board.v1.BudgetCharge
 	(*ItemCounts)(nil),      // 15: raftboard.board.v1.ItemCounts
-	(*AttemptCounts)(nil),   // 16: raftboard.board.v1.AttemptCounts
-	(*FailureStreak)(nil),   // 17: raftboard.board.v1.FailureStreak
-	(*GroupStrikes)(nil),    // 18: raftboard.board.v1.GroupStrikes
-	(*WorkerHistory)(nil),   // 19: raftboard.board.v1.WorkerHistory
+	(*RunCounts)(nil),       // 16: raftboard.board.v1.RunCounts
+	(*RemovedCounts)(nil),   // 17: raftboard.board.v1.RemovedCounts
+	(*AttemptCounts)(nil),   // 18: raftboard.board.v1.AttemptCounts
+	(*FailureStreak)(nil),   // 19: raftboard.board.v1.FailureStreak
+	(*GroupStrikes)(nil),    // 20: raftboard.board.v1.GroupStrikes
+	(*WorkerHistory)(nil),   // 21: raftboard.board.v1.WorkerHistory
 }
 var file_fsm_pb_attempts_proto_depIdxs = []int32{
 	3,  // 0: raftboard.board.v1.Process.policy:type_name -> raftboard.board.v1.WorkerPolicy
@@ -2058,15 +2192,18 @@ var file_fsm_pb_attempts_proto_depIdxs = []int32{
 	6,  // 9: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
 	6,  // 10: raftboard.board.v1.UnlistedAttempt.added:type_name -> raftboard.board.v1.Count
 	14, // 11: raftboard.board.v1.LostAttempt.charges:type_name -> raftboard.board.v1.BudgetCharge
-	16, // 12: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
-	6,  // 13: raftboard.board.v1.AttemptCounts.added:type_name -> raftboard.board.v1.Count
-	19, // 14: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
-	18, // 15: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
-	16, // [16:16] is the sub-list for method output_type
-	16, // [16:16] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	18, // 12: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
+	16, // 13: raftboard.board.v1.ItemCounts.run:type_name -> raftboard.board.v1.RunCounts
+	17, // 14: raftboard.board.v1.RunCounts.removed:type_name -> raftboard.board.v1.RemovedCounts
+	6,  // 15: raftboard.board.v1.RemovedCounts.sums:type_name -> raftboard.board.v1.Count
+	6,  // 16: raftboard.board.v1.AttemptCounts.added:type_name -> raftboard.board.v1.Count
+	21, // 17: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
+	20, // 18: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_attempts_proto_init() }
@@ -2083,7 +2220,7 @@ func file_fsm_pb_attempts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_attempts_proto_rawDesc), len(file_fsm_pb_attempts_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -71,6 +71,10 @@ func (e *encoder) itemCounts(board string, v *boardpb.ItemCounts) Sum {
 		}
 		e.u64(0)
 	}
+	if v.Run != nil {
+		e.u64(4)
+		e.message(v.Run, nil)
+	}
 	e.u64(0)
 	return e.sum()
 }

@@ -261,6 +261,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Invalidation":     10,
 	"Item":             14,
 	"JobRights":        1,
+	"ItemCounts":       4,
 	"JobStep":          9,
 	"JobWait":          33,
 	"Lineage":          15,

@@ -174,6 +174,7 @@ func (x *Txn) LinkChild(parent, child *boardpb.Lease) bool {
 		// Store the link, because one of feature level 6 would be lost when the item is marked as taken over.
 		x.setParentLink(child, parentLinkOf(child))
 	} else {
+		x.countUnder(parent, child)
 		x.setParentLink(child, linkTo(parent))
 	}
 	return !closesCircle
@@ -194,10 +195,14 @@ func removedParent(f *boardpb.FollowUp) parentLink {
 }
 func newParent(f *boardpb.FollowUp) parentLink { return parentLink{f.ParentSum, f.ParentPos} }
 
-// handUpChildren runs when an item, which may be nil, is removed.
+// handUpChildren runs when an item, which may be nil, is removed. Its parent gets its children and its counts.
 func (x *Txn) handUpChildren(l *boardpb.Lease) {
 	to := parentLinkOf(l)
-	if to.sum == 0 || ChildrenStayUnlinked(x) {
+	if !l.GetPosted() || ChildrenStayUnlinked(x) {
+		return
+	}
+	if to.sum == 0 {
+		x.handUpCounts(l, to)
 		return
 	}
 	// This Txn may have removed the item's parent or one of its children, and left their children to a follow-up. No follow-up
@@ -214,6 +219,7 @@ func (x *Txn) handUpChildren(l *boardpb.Lease) {
 			f.ParentSum, f.ParentPos = to.sum, to.pos
 		}
 	}
+	x.handUpCounts(l, to)
 	x.handUp(&boardpb.FollowUp{Kind: handUpLeft, Key: l.Key, PostedPos: l.PostedPos, ParentSum: to.sum, ParentPos: to.pos})
 }
 

@@ -107,6 +107,10 @@ func (x *Txn) dropUses(key, from string) {
 		if a := x.Awaited(parent, name, key); a != nil {
 			x.handOverToParent(a)
 			x.storeAwaited(awaitedID(parent, name, key), nil)
+			// The mark of a child, which has no name, would have come first. Without a record, this loss would pass for that of a child.
+			if name != "" {
+				x.ensureRunCounts(x.Lease(parent))
+			}
 			x.loseSteps(parent)
 		}
 		return true

@@ -11,7 +11,7 @@ import (
 // Counts are the numbers that the attempts at an item report, such as money or tokens. They go into sums, so they are never
 // dropped or refused to make room. The memory budget prices them as bookkeeping.
 
-var countsTable = new(plainTable[*boardpb.ItemCounts]) // constant: the table, indexed by key
+var countsTable = new(plainTable[*boardpb.ItemCounts]) // constant: the table, indexed by idOfCounts
 
 func countsMemory(v *boardpb.ItemCounts) int {
 	const nameMemory, attemptMemory, valueMemory = 64, 96, 16
@@ -22,7 +22,8 @@ func countsMemory(v *boardpb.ItemCounts) int {
 	for _, a := range v.Attempts {
 		names += 2 * len(a.Added) // each is a message with a name
 	}
-	return keyMemory + int(allocated(uint64(len(v.Key)))) + nameMemory*names + len(v.Attempts)*(attemptMemory+valueMemory*len(v.Names))
+	attempts := len(v.Attempts) * (attemptMemory + valueMemory*len(v.Names))
+	return keyMemory + int(allocated(uint64(len(v.Key)))) + nameMemory*names + attempts + runCountsMemory(v.Run)
 }
 
 func (x *Txn) commitCounts(at uint64) {
@@ -39,7 +40,7 @@ func (x *Txn) ItemCounts(key string) (v *boardpb.ItemCounts) {
 }
 
 // PutItemCounts stages the counts of an item.
-func (x *Txn) PutItemCounts(v *boardpb.ItemCounts) { countsTable.put(x, v.Key, v, false) }
+func (x *Txn) PutItemCounts(v *boardpb.ItemCounts) { countsTable.put(x, idOfCounts(v), v, false) }
 
 // CountsOfItem returns what the attempts at an item have counted, or nil.
 func (b *Board) CountsOfItem(key string) *boardpb.ItemCounts {
@@ -51,7 +52,7 @@ func (b *Board) CountsOfItem(key string) *boardpb.ItemCounts {
 func (b *Board) ItemCounts(p Pattern, each func(*boardpb.ItemCounts)) {
 	prefix, literal := p.Prefix(), p.Literal()
 	countsTable.in(b.published).ascend(prefix, b.at, func(key string, v *boardpb.ItemCounts) bool {
-		if p.Match(key) {
+		if v.Run == nil && p.Match(key) {
 			each(v)
 		}
 		// Stop at the end of the keys with the prefix. A pattern without a star is one key, so stop at that key.
@@ -71,19 +72,20 @@ func CheckCount(c *boardpb.Count) string {
 	return ""
 }
 
+func isBadCountName(name string) bool { return CheckCount(&boardpb.Count{Name: name}) != "" }
+func isBadTotal(n float64) bool       { return math.IsNaN(n) || n < 0 || n > math.MaxFloat32 }
+
 // counts checks that the board's records of counts are valid.
 func (s *soundness) counts() {
-	isBadName := func(name string) bool { return CheckCount(&boardpb.Count{Name: name}) != "" }
-	isBadValue := func(n float64) bool { return math.IsNaN(n) || n < 0 || n > math.MaxFloat32 }
 	isBadCount := func(c *boardpb.Count) bool { return CheckCount(c) != "" }
 	const mostAttempts = MaxPrevious + 2 // those that an item lists, its current one, and one row with the sums of older ones
-	countsTable.on(s.b).scan(func(key string, r *Record[*boardpb.ItemCounts]) bool {
+	countsTable.on(s.b).scan(func(_ string, r *Record[*boardpb.ItemCounts]) bool {
 		v := r.newest()
-		sound := len(v.Names) <= boardpb.MaxCountNames && len(v.Attempts) <= mostAttempts && !slices.ContainsFunc(v.Names, isBadName)
+		sound := len(v.Names) <= boardpb.MaxCountNames && len(v.Attempts) <= mostAttempts && !slices.ContainsFunc(v.Names, isBadCountName)
 		for _, a := range v.Attempts {
-			sound = sound && len(a.Values) <= len(v.Names) && !slices.ContainsFunc(a.Values, isBadValue)
+			sound = sound && len(a.Values) <= len(v.Names) && !slices.ContainsFunc(a.Values, isBadTotal)
 			sound = sound && !slices.ContainsFunc(a.Added, isBadCount)
 		}
-		return s.must(sound, "the counts of %q are not valid", key)
+		return s.must(sound && isSoundRunCounts(v), "the counts of %q are not valid", v.Key)
 	})
 }

@@ -34,7 +34,7 @@ func attemptRoutes() group {
 			last_error_key last_error last_error_line? message hint`,
 		"Run": "counts:Counts sums:{number} began_at?:time ended_at?:time removed?:int perhaps_removed?:int",
 		"TreeItem": `key depth:int status standing? incomplete?:bool wait? sleeping?:bool forgotten?:bool shared?:bool own:{number}
-			counts:Counts sums:{number} children:int next? removed?`,
+			counts:Counts sums:{number} partial? children:int next? removed?`,
 	}}
 }
 

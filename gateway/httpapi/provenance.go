@@ -9,7 +9,7 @@ import (
 func provenanceRoutes() group {
 	return group{name: "provenance", about: "Where records come from, who read them, and marking wrong ones.", routes: []route{
 		{method: "GET", path: onBoard + "/why/{key...}", id: "explainKey", summary: "Explain who holds a key or phase:ID, and what it waits for",
-			handler: handle(explainKey), answer: "rev:int key rows:[WhyRow] running?:Attempt sums?:{number} landings?:[Landing]"},
+			handler: handle(explainKey), answer: "rev:int key rows:[WhyRow] running?:Attempt sums?:{number} run_sums?:{number} run_partial? landings?:[Landing]"},
 		{method: "GET", path: onBoard + "/diff", id: "getDiff", summary: "List the keys that differ between two revisions",
 			handler: handle(getDiff), answer: "from_rev:int to_rev:int keys:[DiffRow] next?"},
 		{method: "GET", path: onBoard + "/trace", id: "getTrace", summary: "Show what a record cites, and what cites it",

@@ -62,9 +62,9 @@ func queueRoutes() group {
 		"Withdrawn":      "outdated:int invalidated:int moot_done:int moot_cancelled:int outdated_jobs:int remedy?",
 		"Stranded":       "items:int needs key?",
 		"Rate":           "count:int per_ms:int",
-		"AwaitedResult":  "input?:any result?:any worker? done_at?:time work_ms?:int input_gone?:bool landing?:Landing sums?:{number} warnings?:[string]" + files + marks,
-		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? reason_line? blocked_by?:[string] posted_pos:int landing?:Landing sums?:{number}" + files + marks,
-		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing sums?:{number}" + files + marks,
+		"AwaitedResult":  "input?:any result?:any worker? done_at?:time work_ms?:int input_gone?:bool landing?:Landing sums?:{number} run_sums?:{number} run_partial? warnings?:[string]" + files + marks,
+		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? reason_line? blocked_by?:[string] posted_pos:int landing?:Landing sums?:{number} run_sums?:{number} run_partial?" + files + marks,
+		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing sums?:{number} run_sums?:{number} run_partial?" + files + marks,
 	}}
 }
 

@@ -110,9 +110,9 @@ func TestATreeSaysThatItemsWereRemoved(t *testing.T) {
 		c.endJob(c.beginJob("low"), "complete", 1000)
 		c.call(200, "GET /trees", "").want(`{"items":[{"sums":{"usd":1111},"removed":null}]}`)
 		purge("leaf")
-		c.call(200, "GET /trees", "").want(`{"items":[{"sums":{"usd":1101},"removed":"perhaps"}]}`)
+		c.call(200, "GET /trees", "").want(`{"items":[{"sums":{"usd":1111},"removed":"perhaps"}]}`)
 		purge("middle")
-		c.call(200, "GET /trees", "").want(`{"items":[{"sums":{"usd":1001},"removed":"some"}]}`)
+		c.call(200, "GET /trees", "").want(`{"items":[{"sums":{"usd":1111},"removed":"some"}]}`)
 		c.call(200, "GET /tree?key=claims/low", "").want(`{"top":"claims/top","top_removed":null}`)
 		c.call(200, "POST /items/retry", `{"key":"claims/low","status":"done"}`)
 		c.call(200, "GET /tree?key=claims/low", "").want(`{"items":[{"status":"ready","removed":"perhaps"}]}`)
@@ -137,7 +137,7 @@ func TestATreeSaysThatRetentionHasTakenAChild(t *testing.T) {
 		c.endJob(again, "complete", 1)
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		c.call(200, "GET /tree?key=claims/top", "").want(`{"items":[{"sums":{"usd":1},"children":0,"removed":"some"}]}`)
+		c.call(200, "GET /tree?key=claims/top", "").want(`{"items":[{"sums":{"usd":11},"children":0,"removed":"some"}]}`)
 	})
 }
 

@@ -342,7 +342,9 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		line += blockedBy(item.BlockedBy)
 	}
-	if len(item.Sums) > 0 && item.Status != boardpb.ItemStatus_ITEM_STATUS_HELD { // a held item shows its progress below instead
+	if queuetext.IsRun(item) {
+		line += " (" + startOf(queuetext.RunCounts(item), sumsBytes) + ")"
+	} else if len(item.Sums) > 0 && item.Status != boardpb.ItemStatus_ITEM_STATUS_HELD { // a held item shows its progress below instead
 		line += " (" + queuetext.Counts(item.Sums) + ")"
 	}
 	if mark := cmp.Or(item.ResultMark, item.InputMark); mark != nil {

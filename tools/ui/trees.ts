@@ -107,8 +107,8 @@ export function treeTests() {
     await call("purge", { pattern: "claims/topic/pricing" });
     await see(card(page, "Run"), "cannot tell whether any belonged to it");
     await call("purge", { pattern: "claims/topic/market" });
-    await see(card(page, "Run"), "so the run may have cost more");
-    await see(card(page, "Run").locator("dl"), "usd 3.05");
+    await see(card(page, "Run"), "They are not listed");
+    await see(card(page, "Run").locator("dl"), "usd 3.55");
     await audit(page, "tree-removed");
   });
 

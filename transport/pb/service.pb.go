@@ -7626,9 +7626,13 @@ type ItemResult struct {
 	DoubtfulWait     string                 `protobuf:"bytes,43,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // of a done item: this wait gave its job a result that had a warning
 	// "outdated" or "invalidated" for a result that no longer stands; reason says why. Unless the query asks for such results,
 	// the row has none, and its status is parked, or cancelled if it is moot. So a reader that looks no further does not use it.
-	Standing      string      `protobuf:"bytes,44,opt,name=standing,proto3" json:"standing,omitempty"`
-	Moot          bool        `protobuf:"varint,45,opt,name=moot,proto3" json:"moot,omitempty"`    // as in Withdrawn
-	Remedy        *pb.Wording `protobuf:"bytes,46,opt,name=remedy,proto3" json:"remedy,omitempty"` // with standing
+	Standing string      `protobuf:"bytes,44,opt,name=standing,proto3" json:"standing,omitempty"`
+	Moot     bool        `protobuf:"varint,45,opt,name=moot,proto3" json:"moot,omitempty"`                     // as in Withdrawn
+	Remedy   *pb.Wording `protobuf:"bytes,46,opt,name=remedy,proto3" json:"remedy,omitempty"`                  // with standing
+	RunSums  []*pb.Count `protobuf:"bytes,47,rep,name=run_sums,json=runSums,proto3" json:"run_sums,omitempty"` // sums, and those of all its descendants, also of removed ones
+	// Why run_sums may be too low. "limited": the caller's token is, and they cover only its keys. "incomplete": another job has taken
+	// over a descendant, one was removed before feature level 7, or there are over 64 names.
+	RunPartial    string `protobuf:"bytes,48,opt,name=run_partial,json=runPartial,proto3" json:"run_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7871,6 +7875,20 @@ func (x *ItemResult) GetRemedy() *pb.Wording {
 		return x.Remedy
 	}
 	return nil
+}
+
+func (x *ItemResult) GetRunSums() []*pb.Count {
+	if x != nil {
+		return x.RunSums
+	}
+	return nil
+}
+
+func (x *ItemResult) GetRunPartial() string {
+	if x != nil {
+		return x.RunPartial
+	}
+	return ""
 }
 
 type EventsAnswer struct {
@@ -9673,9 +9691,11 @@ func (x *WhoReadAnswer) GetDropped() uint64 {
 type WhyAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          []*WhyRow              `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
-	Running       *AttemptRow            `protobuf:"bytes,2,opt,name=running,proto3" json:"running,omitempty"`   // as in LeaseRow
-	Sums          []*pb.Count            `protobuf:"bytes,3,rep,name=sums,proto3" json:"sums,omitempty"`         // of all attempts at the item
-	Landings      []*Landing             `protobuf:"bytes,4,rep,name=landings,proto3" json:"landings,omitempty"` // of its attempts under work --git, the newest first
+	Running       *AttemptRow            `protobuf:"bytes,2,opt,name=running,proto3" json:"running,omitempty"`                // as in LeaseRow
+	Sums          []*pb.Count            `protobuf:"bytes,3,rep,name=sums,proto3" json:"sums,omitempty"`                      // of all attempts at the item
+	Landings      []*Landing             `protobuf:"bytes,4,rep,name=landings,proto3" json:"landings,omitempty"`              // of its attempts under work --git, the newest first
+	RunSums       []*pb.Count            `protobuf:"bytes,5,rep,name=run_sums,json=runSums,proto3" json:"run_sums,omitempty"` // these two are as in ItemResult
+	RunPartial    string                 `protobuf:"bytes,6,opt,name=run_partial,json=runPartial,proto3" json:"run_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9736,6 +9756,20 @@ func (x *WhyAnswer) GetLandings() []*Landing {
 		return x.Landings
 	}
 	return nil
+}
+
+func (x *WhyAnswer) GetRunSums() []*pb.Count {
+	if x != nil {
+		return x.RunSums
+	}
+	return nil
+}
+
+func (x *WhyAnswer) GetRunPartial() string {
+	if x != nil {
+		return x.RunPartial
+	}
+	return ""
 }
 
 type WhyRow struct {
@@ -14920,7 +14954,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\xf0\b\n" +
+	"incomplete\"\xc7\t\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -14963,7 +14997,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rdoubtful_wait\x18+ \x01(\tR\fdoubtfulWait\x12\x1a\n" +
 	"\bstanding\x18, \x01(\tR\bstanding\x12\x12\n" +
 	"\x04moot\x18- \x01(\bR\x04moot\x123\n" +
-	"\x06remedy\x18. \x01(\v2\x1b.raftboard.board.v1.WordingR\x06remedy\"\x96\x01\n" +
+	"\x06remedy\x18. \x01(\v2\x1b.raftboard.board.v1.WordingR\x06remedy\x124\n" +
+	"\brun_sums\x18/ \x03(\v2\x19.raftboard.board.v1.CountR\arunSums\x12\x1f\n" +
+	"\vrun_partial\x180 \x01(\tR\n" +
+	"runPartial\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
@@ -15143,12 +15180,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x121\n" +
 	"\areaders\x18\x02 \x03(\v2\x17.raftboard.v1.ReaderRowR\areaders\x12\x1c\n" +
 	"\tforgotten\x18\x03 \x01(\x04R\tforgotten\x12\x18\n" +
-	"\adropped\x18\x04 \x01(\x04R\adropped\"\xcb\x01\n" +
+	"\adropped\x18\x04 \x01(\x04R\adropped\"\xa2\x02\n" +
 	"\tWhyAnswer\x12(\n" +
 	"\x04rows\x18\x01 \x03(\v2\x14.raftboard.v1.WhyRowR\x04rows\x122\n" +
 	"\arunning\x18\x02 \x01(\v2\x18.raftboard.v1.AttemptRowR\arunning\x12-\n" +
 	"\x04sums\x18\x03 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x121\n" +
-	"\blandings\x18\x04 \x03(\v2\x15.raftboard.v1.LandingR\blandings\"\xe6\x01\n" +
+	"\blandings\x18\x04 \x03(\v2\x15.raftboard.v1.LandingR\blandings\x124\n" +
+	"\brun_sums\x18\x05 \x03(\v2\x19.raftboard.board.v1.CountR\arunSums\x12\x1f\n" +
+	"\vrun_partial\x18\x06 \x01(\tR\n" +
+	"runPartial\"\xe6\x01\n" +
 	"\x06WhyRow\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x10\n" +
 	"\x03who\x18\x02 \x01(\tR\x03who\x12\x14\n" +
@@ -16055,167 +16095,169 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	244, // 198: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
 	237, // 199: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
 	242, // 200: raftboard.v1.ItemResult.remedy:type_name -> raftboard.board.v1.Wording
-	245, // 201: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	246, // 202: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	196, // 203: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	247, // 204: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	82,  // 205: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	248, // 206: raftboard.v1.DescribeAnswer.job:type_name -> raftboard.board.v1.JobRights
-	249, // 207: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	196, // 208: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	245, // 209: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	250, // 210: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	84,  // 211: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	83,  // 212: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	242, // 213: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	233, // 214: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	251, // 215: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 216: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	231, // 217: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	231, // 218: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	199, // 219: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	199, // 220: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	85,  // 221: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	88,  // 222: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	252, // 223: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	199, // 224: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	231, // 225: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	199, // 226: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	92,  // 227: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	101, // 228: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	231, // 229: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	253, // 230: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	254, // 231: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	255, // 232: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	256, // 233: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	93,  // 234: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	257, // 235: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	101, // 236: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	100, // 237: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	235, // 238: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	237, // 239: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	236, // 240: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	242, // 241: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	258, // 242: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	259, // 243: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	232, // 244: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 245: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 246: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	104, // 247: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	103, // 248: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 249: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	63,  // 250: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	106, // 251: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	105, // 252: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	145, // 253: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 254: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	194, // 255: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	111, // 256: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	231, // 257: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	112, // 258: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	113, // 259: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	115, // 260: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	165, // 261: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	199, // 262: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	145, // 263: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	107, // 264: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	108, // 265: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	114, // 266: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	245, // 267: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	231, // 268: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	199, // 269: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	118, // 270: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	119, // 271: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	120, // 272: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	260, // 273: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	252, // 274: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	125, // 275: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 276: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	88,  // 277: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	123, // 278: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	124, // 279: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 280: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	127, // 281: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	126, // 282: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	261, // 283: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	262, // 284: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
-	125, // 285: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 286: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	123, // 287: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	124, // 288: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 289: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	263, // 290: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	264, // 291: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	263, // 292: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	146, // 293: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	263, // 294: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 295: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	263, // 296: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	146, // 297: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	263, // 298: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	263, // 299: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	146, // 300: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	263, // 301: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	163, // 302: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	153, // 303: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	165, // 304: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 305: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	154, // 306: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	165, // 307: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	125, // 308: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	103, // 309: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 310: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 311: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	107, // 312: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	109, // 313: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	116, // 314: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	121, // 315: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	128, // 316: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	130, // 317: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	132, // 318: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	134, // 319: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	136, // 320: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	138, // 321: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	140, // 322: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	142, // 323: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	144, // 324: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	147, // 325: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	149, // 326: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	151, // 327: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	153, // 328: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	155, // 329: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	157, // 330: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	161, // 331: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	159, // 332: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	105, // 333: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 334: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	63,  // 335: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	108, // 336: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	110, // 337: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	117, // 338: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	122, // 339: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	129, // 340: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	131, // 341: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	133, // 342: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	135, // 343: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	137, // 344: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	139, // 345: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	141, // 346: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	143, // 347: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	145, // 348: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	148, // 349: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	150, // 350: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	152, // 351: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	154, // 352: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	156, // 353: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	158, // 354: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	162, // 355: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	160, // 356: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	333, // [333:357] is the sub-list for method output_type
-	309, // [309:333] is the sub-list for method input_type
-	309, // [309:309] is the sub-list for extension type_name
-	309, // [309:309] is the sub-list for extension extendee
-	0,   // [0:309] is the sub-list for field type_name
+	237, // 201: raftboard.v1.ItemResult.run_sums:type_name -> raftboard.board.v1.Count
+	245, // 202: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	246, // 203: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	196, // 204: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	247, // 205: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	82,  // 206: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	248, // 207: raftboard.v1.DescribeAnswer.job:type_name -> raftboard.board.v1.JobRights
+	249, // 208: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	196, // 209: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	245, // 210: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	250, // 211: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	84,  // 212: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	83,  // 213: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	242, // 214: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	233, // 215: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	251, // 216: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 217: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	231, // 218: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	231, // 219: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	199, // 220: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	199, // 221: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	85,  // 222: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	88,  // 223: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	252, // 224: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	199, // 225: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	231, // 226: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	199, // 227: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	92,  // 228: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	101, // 229: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	231, // 230: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	253, // 231: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	254, // 232: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	255, // 233: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	256, // 234: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	93,  // 235: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	257, // 236: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	101, // 237: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	100, // 238: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	235, // 239: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	237, // 240: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	236, // 241: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	237, // 242: raftboard.v1.WhyAnswer.run_sums:type_name -> raftboard.board.v1.Count
+	242, // 243: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	258, // 244: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	259, // 245: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	232, // 246: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 247: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 248: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	104, // 249: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	103, // 250: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 251: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	63,  // 252: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	106, // 253: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	105, // 254: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	145, // 255: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 256: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	194, // 257: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	111, // 258: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	231, // 259: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	112, // 260: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	113, // 261: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	115, // 262: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	165, // 263: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	199, // 264: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	145, // 265: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	107, // 266: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	108, // 267: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	114, // 268: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	245, // 269: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	231, // 270: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	199, // 271: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	118, // 272: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	119, // 273: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	120, // 274: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	260, // 275: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	252, // 276: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	125, // 277: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 278: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	88,  // 279: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	123, // 280: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	124, // 281: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 282: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	127, // 283: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	126, // 284: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	261, // 285: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	262, // 286: raftboard.v1.NodeState.scrub:type_name -> raftboard.v1.ScrubState
+	125, // 287: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 288: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	123, // 289: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	124, // 290: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 291: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	263, // 292: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	264, // 293: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	263, // 294: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	146, // 295: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	263, // 296: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 297: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	263, // 298: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	146, // 299: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	263, // 300: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	263, // 301: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	146, // 302: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	263, // 303: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	163, // 304: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	153, // 305: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	165, // 306: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 307: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	154, // 308: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	165, // 309: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	125, // 310: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	103, // 311: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 312: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 313: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	107, // 314: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	109, // 315: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	116, // 316: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	121, // 317: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	128, // 318: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	130, // 319: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	132, // 320: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	134, // 321: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	136, // 322: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	138, // 323: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	140, // 324: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	142, // 325: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	144, // 326: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	147, // 327: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	149, // 328: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	151, // 329: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	153, // 330: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	155, // 331: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	157, // 332: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	161, // 333: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	159, // 334: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	105, // 335: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 336: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	63,  // 337: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	108, // 338: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	110, // 339: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	117, // 340: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	122, // 341: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	129, // 342: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	131, // 343: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	133, // 344: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	135, // 345: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	137, // 346: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	139, // 347: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	141, // 348: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	143, // 349: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	145, // 350: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	148, // 351: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	150, // 352: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	152, // 353: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	154, // 354: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	156, // 355: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	158, // 356: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	162, // 357: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	160, // 358: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	335, // [335:359] is the sub-list for method output_type
+	311, // [311:335] is the sub-list for method input_type
+	311, // [311:311] is the sub-list for extension type_name
+	311, // [311:311] is the sub-list for extension extendee
+	0,   // [0:311] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }

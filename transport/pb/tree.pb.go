@@ -24,7 +24,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Counts and sums leave out the items that retention, a purge or a delete has removed.
+// The counts of items leave out those that retention, a purge or a delete has removed.
 type TreeRow_Removed int32
 
 const (
@@ -301,10 +301,11 @@ type TreeRow struct {
 	Shared        bool                   `protobuf:"varint,9,opt,name=shared,proto3" json:"shared,omitempty"`       // a job has taken it over; it counts once in a tree, and may count in other trees too
 	Own           []*pb.Count            `protobuf:"bytes,10,rep,name=own,proto3" json:"own,omitempty"`             // what all attempts at this item have counted
 	Counts        *pb.NamespaceCounts    `protobuf:"bytes,11,opt,name=counts,proto3" json:"counts,omitempty"`       // of the item and its descendants
-	Sums          []*pb.Count            `protobuf:"bytes,12,rep,name=sums,proto3" json:"sums,omitempty"`           // the same
+	Sums          []*pb.Count            `protobuf:"bytes,12,rep,name=sums,proto3" json:"sums,omitempty"`           // the same, and of the descendants that were removed
 	Children      uint64                 `protobuf:"varint,13,opt,name=children,proto3" json:"children,omitempty"`
 	Next          string                 `protobuf:"bytes,14,opt,name=next,proto3" json:"next,omitempty"` // if its children are listed: the after of their next page
 	Removed       TreeRow_Removed        `protobuf:"varint,15,opt,name=removed,proto3,enum=raftboard.v1.TreeRow_Removed" json:"removed,omitempty"`
+	Partial       string                 `protobuf:"bytes,16,opt,name=partial,proto3" json:"partial,omitempty"` // why sums may be too low, as in ItemResult.run_partial
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -444,6 +445,13 @@ func (x *TreeRow) GetRemoved() TreeRow_Removed {
 	return TreeRow_REMOVED_UNSPECIFIED
 }
 
+func (x *TreeRow) GetPartial() string {
+	if x != nil {
+		return x.Partial
+	}
+	return ""
+}
+
 var File_transport_pb_tree_proto protoreflect.FileDescriptor
 
 const file_transport_pb_tree_proto_rawDesc = "" +
@@ -467,7 +475,7 @@ const file_transport_pb_tree_proto_rawDesc = "" +
 	"\x03top\x18\x03 \x01(\tR\x03top\x12\x1f\n" +
 	"\vtop_removed\x18\x04 \x01(\bR\n" +
 	"topRemoved\x12\x18\n" +
-	"\alimited\x18\x05 \x01(\bR\alimited\"\xd8\x04\n" +
+	"\alimited\x18\x05 \x01(\bR\alimited\"\xf2\x04\n" +
 	"\aTreeRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05depth\x18\x02 \x01(\rR\x05depth\x126\n" +
@@ -486,7 +494,8 @@ const file_transport_pb_tree_proto_rawDesc = "" +
 	"\x04sums\x18\f \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12\x1a\n" +
 	"\bchildren\x18\r \x01(\x04R\bchildren\x12\x12\n" +
 	"\x04next\x18\x0e \x01(\tR\x04next\x127\n" +
-	"\aremoved\x18\x0f \x01(\x0e2\x1d.raftboard.v1.TreeRow.RemovedR\aremoved\"I\n" +
+	"\aremoved\x18\x0f \x01(\x0e2\x1d.raftboard.v1.TreeRow.RemovedR\aremoved\x12\x18\n" +
+	"\apartial\x18\x10 \x01(\tR\apartial\"I\n" +
 	"\aRemoved\x12\x17\n" +
 	"\x13REMOVED_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fREMOVED_PERHAPS\x10\x01\x12\x10\n" +

@@ -159,6 +159,8 @@ export type AwaitedResult = {
   result?: unknown;
   result_mark?: MarkedRef;
   result_warnings?: string[];
+  run_partial?: string;
+  run_sums?: Record<string, number>;
   standing?: string;
   sums?: Record<string, number>;
   warnings?: string[];
@@ -718,6 +720,8 @@ export type ItemResult = {
   result_ref?: string;
   result_warnings?: string[];
   result_withheld?: boolean;
+  run_partial?: string;
+  run_sums?: Record<string, number>;
   standing?: string;
   sums?: Record<string, number>;
 };
@@ -1827,6 +1831,7 @@ export type TreeItem = {
   forgotten?: boolean;
   incomplete?: boolean;
   next?: string;
+  partial?: string;
   removed?: string;
   shared?: boolean;
   sleeping?: boolean;
@@ -1907,6 +1912,8 @@ export type UnfinishedItem = {
   repeated_step?: string;
   result_mark?: MarkedRef;
   result_warnings?: string[];
+  run_partial?: string;
+  run_sums?: Record<string, number>;
   standing?: string;
   sums?: Record<string, number>;
 };
@@ -2403,6 +2410,8 @@ export interface Answers {
     result?: unknown;
     result_mark?: MarkedRef;
     result_warnings?: string[];
+    run_partial?: string;
+    run_sums?: Record<string, number>;
     standing?: string;
     sums?: Record<string, number>;
     warnings?: string[];
@@ -2918,6 +2927,8 @@ export interface Answers {
     result_ref?: string;
     result_warnings?: string[];
     result_withheld?: boolean;
+    run_partial?: string;
+    run_sums?: Record<string, number>;
     standing?: string;
     sums?: Record<string, number>;
     warnings?: string[];
@@ -3289,6 +3300,8 @@ export interface Answers {
     key: string;
     rows: WhyRow[];
     landings?: Landing[];
+    run_partial?: string;
+    run_sums?: Record<string, number>;
     running?: Attempt;
     sums?: Record<string, number>;
   };

@@ -238,7 +238,7 @@ export interface ResultOptions {
 
 export interface Posted extends Pick<http.Answers["postItems"], "posted" | "existing" | "different"> {}
 
-type ResultMember = "key" | "input" | "result" | "attempts" | "worker" | "result_ref" | "attachments" | "sums";
+type ResultMember = "key" | "input" | "result" | "attempts" | "worker" | "result_ref" | "attachments" | "sums" | "run_sums" | "run_partial";
 type ResultCaveat = "result_gone" | "result_withheld" | "standing" | "incomplete" | "input_warnings" | "repeated_step" | "result_warnings";
 
 export interface ItemResult<Result, Input> extends Pick<http.ItemResult, ResultMember | ResultCaveat> {

@@ -29,22 +29,26 @@ export const treeProgress = ({ counts }) =>
   html`${progress(counts)}<small>${doneText(counts)}${NOTABLE.map((s) => Boolean(counts[s]) && ` · ${number(counts[s] ?? 0)}\u00a0${s}`)}</small>`;
 
 /** The sums of an item and its descendants. @param {TreeItem} item */
-export const treeSums = ({ sums, removed }) => [
+export const treeSums = ({ sums, partial }) => [
   sumsList(sums),
-  removed === "some" && html`<small class="below">not counting removed items</small>`,
+  partial === "incomplete" && html`<small class="below" title=${INCOMPLETE}>or more</small>`,
 ];
 
+const INCOMPLETE =
+  "The run may have cost more. Another job has taken over one of its items, an older version of the board has removed one, or it has too many names of counts.";
+
 /** @type {Record<string, string>} */
-export const REMOVED = {
-  some: "The board has removed items that these jobs posted or waited for. The totals leave them out, so the run may have cost more.",
-  perhaps: "The board has removed items since this run began, and cannot tell whether any belonged to it. The totals leave those out.",
+const REMOVED = {
+  some: "The board has removed items that these jobs posted or waited for. They are not listed, nor counted as items.",
+  perhaps: "The board has removed items since this run began, and cannot tell whether any belonged to it. Those are not listed, nor counted as items.",
 };
 
 export const LIMITED = "Your token is limited to some keys. The totals leave out any other items, and all that descends from those.";
 
 /** @param {Tree} tree */
-const caveats = ({ items: [{ removed }], limited }) => [
-  removed && html`<p class=${removed === "some" ? "notice warn" : "empty"}>${REMOVED[removed]}</p>`,
+const caveats = ({ items: [{ removed, partial }], limited }) => [
+  partial === "incomplete" && html`<p class="notice warn">${INCOMPLETE}</p>`,
+  removed && empty(REMOVED[removed]),
   limited && empty(LIMITED),
 ];
 
@@ -59,6 +63,10 @@ const totals = ({ items: [root], top }) =>
 /** Returns the keys above the item at an index of the rows. @param {TreeItem[]} items @param {number} index */
 const ancestorsAt = (items, index) =>
   Array.from({ length: items[index].depth }, (_, depth) => items.findLast((item, i) => i < index && item.depth === depth)?.key);
+
+/** Its children may all be removed, and have left only their sums. @param {TreeItem} item */
+const isParent = ({ children, removed, partial, own, sums }) =>
+  children > 0 || removed === "some" || partial === "incomplete" || JSON.stringify(own) !== JSON.stringify(sums);
 
 /** @param {number} depth */
 const indent = (depth) => ({ "--depth": depth - 1 });
@@ -91,7 +99,7 @@ function itemRow(item, isUnfolded, toggle) {
     </span></td>
     <td class="status">${treeStatus(item)}</td>
     <td class="cost" data-label="Own cost">${sumsList(item.own)}</td>
-    <td class="cost" data-label="With descendants">${children > 0 || item.removed === "some" ? treeSums(item) : undefined}</td>
+    <td class="cost" data-label="With descendants">${isParent(item) ? treeSums(item) : undefined}</td>
     <td class="text">${children > 0 && treeProgress(item)}</td>
   </tr>`;
 }
@@ -143,10 +151,10 @@ function RunTree({ name, actions }) {
   const tree = shown.current;
   // Most items are part of no run, so a visible "Loading" would only flash.
   if (!tree) return error ? show({ error }, String) : html`<div aria-busy="true" hidden />`;
-  const [{ children, removed, counts }] = tree.items;
+  const [{ children, counts }] = tree.items;
   const mayHaveUnfinished = tree.limited || counts.done + (counts.cancelled ?? 0) < counts.entries;
-  const isParent = children > 0 || removed === "some";
-  if (!isParent && !tree.top && !tree.top_removed) return undefined;
+  const hasRun = isParent(tree.items[0]);
+  if (!hasRun && !tree.top && !tree.top_removed) return undefined;
   const filter = () => {
     setHidesDone(!hidesDone);
     setUnfolded(new Map([...unfolded.keys()].map((key) => [key, []])));
@@ -155,7 +163,7 @@ function RunTree({ name, actions }) {
     "Run",
     show({ data: tree, error }, () => [
       wayUp(tree),
-      isParent && [totals(tree), caveats(tree)],
+      hasRun && [totals(tree), caveats(tree)],
       children > 0 && branches(tree.items, unfolded, setUnfolded),
     ]),
     children > 0 && [

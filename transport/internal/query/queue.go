@@ -118,6 +118,11 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 	}
 	out := &wirepb.ResultsAnswer{Next: next, Detailed: true, Removed: &wirepb.RemovedCount{}}
 	out.Removed.AtLeast, out.Removed.AtMost, out.Removed.Incomplete = board.RemovedOf(b, q.Pattern)
+	keys := make([]string, len(items))
+	for i, item := range items {
+		keys[i] = item.Lease.Key
+	}
+	runs := insight.NewRunSums(b, keys...)
 	var room markRoom // ends the page early if the warnings about invalidated records (marks) and the sums grow too large
 	for _, item := range items {
 		l := board.WithinScope(b, item.Lease)
@@ -132,6 +137,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			Attachments: item.Result.GetAttachments(), InputAttachments: item.Input.GetAttachments(), Gaps: lineage.Gaps(l),
 			InputMark: markInItem(b, item.Input), ResultMark: markInItem(b, item.Result), Sums: insight.SumsOf(b, l.Key),
 		}
+		row.RunSums, row.RunPartial = runs.Of(l.Key)
 		if item.InputGone {
 			row.InputMark = markOfRef(b, versionRef(l.Key, l.PostedVersion)) // it says if the input was erased
 		}
@@ -165,7 +171,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			}
 		}
 		out.Items = append(out.Items, row)
-		room.bytes += 48 * len(row.Sums) // one of the sums takes at most 48 bytes in the answer
+		room.bytes += 48 * (len(row.Sums) + len(row.RunSums)) // one of the sums takes at most 48 bytes in the answer
 		if room.isFullAfter(row.InputMark, row.ResultMark) {
 			out.Next = l.Key
 			break

@@ -257,6 +257,9 @@ func why(b *state.Board, actor *boardpb.Actor, q *wirepb.WhyQuery, answer *wirep
 		return board.Explain(refused)
 	}
 	out := &wirepb.WhyAnswer{Running: runningRow(b, actor, b.Lease(q.Key)), Sums: insight.SumsOf(b, q.Key), Landings: landingsOf(b, q.Key)}
+	if b.Lease(q.Key) != nil {
+		out.RunSums, out.RunPartial = insight.NewRunSums(b).Of(q.Key)
+	}
 	for _, r := range rows {
 		out.Rows = append(out.Rows, &wirepb.WhyRow{What: r.What, Who: r.Who, About: r.About, SinceWallMs: r.Since, EndsInMs: r.EndsIn,
 			Command: r.Command, CommandWording: r.Wording})

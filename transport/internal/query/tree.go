@@ -42,7 +42,7 @@ func treeRow(row *insight.TreeRow) *wirepb.TreeRow {
 	l := row.Item
 	out := &wirepb.TreeRow{Key: l.Key, Depth: row.Depth, Status: l.Status(), Standing: marktext.Standing(l), Incomplete: hasIncompleteResult(l),
 		Wait: l.Wait, Sleeping: l.Sleeping, Forgotten: lineage.IsForgotten(l), Shared: l.ChildOf == leaseinfo.Adopted,
-		Own: row.Own, Counts: row.Counts, Sums: row.Sums, Children: row.Children, Next: row.Next}
+		Own: row.Own, Counts: row.Counts, Sums: row.Sums, Partial: row.Partial, Children: row.Children, Next: row.Next}
 	switch {
 	case row.LostSome:
 		out.Removed = wirepb.TreeRow_REMOVED_SOME

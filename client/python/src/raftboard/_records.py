@@ -329,6 +329,16 @@ class ItemResult(Record):
         return dict(self.json.get("sums", {}))
 
     @property
+    def run_sums(self) -> dict[str, float]:
+        """`sums`, and those of all the item's descendants, also of removed ones: the cost of its run."""
+        return dict(self.json.get("run_sums", {}))
+
+    @property
+    def run_partial(self) -> str:
+        """Why `run_sums` may be too low: "limited" if your token is, or "incomplete". Otherwise it is ""."""
+        return str(self.json.get("run_partial", ""))
+
+    @property
     def input_attachments(self) -> list[Attachment]:
         """The files with which the item was posted."""
         return attachments_in(self.json, "input_attachments", self.json.get("input_ref", ""))

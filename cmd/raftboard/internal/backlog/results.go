@@ -32,7 +32,7 @@ const (
 
 type resultFlags struct {
 	order              string
-	sums               []string
+	sums, runSums      []string
 	all, partial       bool
 	outdated           bool
 	inputColumns, bom  bool
@@ -125,6 +125,7 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 	fs.BoolVar(&f.outdated, "outdated", false, "also print the results that are outdated or invalidated, marked as such")
 	fs.BoolVar(&f.inputColumns, "input-columns", false, "in CSV, give each field of the inputs a column")
 	fs.StringSliceVar(&f.sums, "sums", nil, "give the counts with these `names` a column each in a table or CSV; JSON always has them all")
+	fs.StringSliceVar(&f.runSums, "run-sums", nil, "the same for these `names`, with the counts of each item's descendants, as a table shows them anyway")
 	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
 	fs.DurationVar(&f.wait, "wait", 0, "first wait up to this long for the items to end (default: do not wait)")
 	fs.BoolVar(&f.text, "text", false, "take one key, and print only its result, as post --result does")
@@ -395,7 +396,7 @@ func (a *app) newResultRows(f resultFlags) resultRows {
 	if f.showsStatus() {
 		columns = append(columns, "STATUS", "REASON")
 	}
-	for _, name := range f.sums {
+	for _, name := range f.tableSums() {
 		columns = append(columns, strings.ToUpper(name))
 	}
 	return resultRows{spool.NewRows(a.console.Out, "results", a.console.NoteNoDisk, columns...), f}
@@ -427,7 +428,7 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 	if r.flags.showsStatus() {
 		cells = append(cells, item.StatusWord(), attemptinfo.ReasonLine(reasonOf(item)))
 	}
-	cells = append(cells, sumCells(item, r.flags.sums)...)
+	cells = append(cells, runCells(item, r.flags.tableSums())...)
 	// A landing records what became of the job's changes in Git. The table's header may have been printed without this column,
 	// so the cell's text must be clear by itself.
 	if item.Landing != nil {

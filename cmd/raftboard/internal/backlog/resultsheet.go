@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"raftboard/client/queuetext"
@@ -130,9 +129,7 @@ func (s *resultSheet) printHeader() error {
 	if s.files {
 		last = append(last, "input_attachments", "attachments")
 	}
-	for _, name := range s.flags.sums {
-		last = append(last, "sums."+name)
-	}
+	last = append(last, s.flags.sumHeaders()...)
 	if s.ignored {
 		last = append(last, "ignored_files")
 	}
@@ -176,22 +173,11 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 			row = append(row, render.CSVText(strings.Join(transfer.Names(files), "\n")))
 		}
 	}
-	row = append(row, sumCells(item, s.flags.sums)...)
+	row = append(row, s.flags.sumCells(item)...)
 	if s.ignored {
 		row = append(row, render.CSVText(queuetext.Ignored(item.Landing, landnote.MaxIgnored)))
 	}
 	return s.out.CSVRow(row)
-}
-
-// sumCells leaves the cell of a count empty if no attempt has reported it.
-func sumCells(item *wirepb.ItemResult, names []string) []string {
-	cells := make([]string, len(names))
-	for _, sum := range item.Sums {
-		if i := slices.Index(names, sum.Name); i >= 0 {
-			cells[i] = strconv.FormatFloat(sum.Value, 'f', -1, 64)
-		}
-	}
-	return cells
 }
 
 func hasFiles(item *wirepb.ItemResult) bool {

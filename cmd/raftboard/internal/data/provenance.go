@@ -261,8 +261,13 @@ func (a *app) addReported(t *render.Table, key string, answer *wirepb.WhyAnswer)
 		}
 		t.Row("printed", running.Worker, about, "", "", a.console.Hint("{logs $key -f}", key))
 	}
+	own := " in all attempts"
+	if queuetext.IsRun(answer) {
+		t.Row("counted", "", queuetext.RunCounts(answer))
+		own = " in its own attempts"
+	}
 	if len(answer.GetSums()) > 0 {
-		t.Row("counted", "", queuetext.Counts(answer.Sums)+" in all attempts")
+		t.Row("counted", "", queuetext.Counts(answer.Sums)+own)
 	}
 	for _, l := range answer.GetLandings() {
 		about := queuetext.AttemptOf(l, answer) + " " + queuetext.Landing(l, queuetext.FewFiles)

@@ -5,7 +5,7 @@ import { moment, number, plural } from "../format.js";
 import { mainQueue, unfinishedCount, useLive, useSession } from "../live.js";
 import { counted, ifNoQueue, timeLeft } from "../queues.js";
 import { href, hrefWith } from "../route.js";
-import { LIMITED, REMOVED, treeProgress, treeStatus, treeSums } from "../tree.js";
+import { LIMITED, treeProgress, treeStatus, treeSums } from "../tree.js";
 import { card, empty, filters, html, itemsLink, pager, show, table } from "../widgets.js";
 
 const RUNS_ON_NOW = 5;
@@ -83,14 +83,7 @@ const JOB_COLUMNS = [
   ["Status", treeStatus, "status"],
   ["Job", (job) => itemsLink(job.key), "name"],
   ["Progress", treeProgress, "text"],
-  [
-    "Counted with its descendants",
-    (job) => [
-      treeSums(job),
-      job.removed === "perhaps" && html`<small class="below" title=${REMOVED.perhaps}>may lack removed items</small>`,
-    ],
-    "name reach",
-  ],
+  ["Counted with its descendants", treeSums, "name reach"],
 ];
 
 /** @param {Answer<"listTrees", "items" | "next" | "limited">} page @param {string} [after] */
