@@ -83,8 +83,21 @@ func walkErasures(t *testing.T, seed uint64, seen map[string]int) {
 		w.erase()
 	}
 	w.settle()
+	w.outrunTriggers()
 	w.must("board.close default")
 	w.erase()
+}
+
+// outrunTriggers writes more at once than small steps can post items for, so that firings are stored. Chance rarely does that.
+func (w *eraseWalk) outrunTriggers() {
+	var ops strings.Builder
+	for i := range 8 {
+		key := fmt.Sprint("notes/a/many-", i)
+		fmt.Fprintf(&ops, "ops {set {key: %q value: %s source: %q}} ", key, w.json(key), w.marker(key))
+	}
+	w.must("op txn {%s}", ops.String())
+	w.lookAtRecords()
+	w.settle()
 }
 
 func (w *eraseWalk) paced(f *FSM) *FSM {

@@ -10,6 +10,7 @@ board = raftboard.connect()
 def job(lease):
     lease.step("plan", lambda: "zqpystep")
     lease.logger.warning("zqpylog")
+    lease.emit("zqpypiece")
     lease.progress("zqpyprogress")
     lease.board.append("results/ann/py-partial", "zqpypartial", for_claim=lease.handle)
     if lease.attempt == 1:
