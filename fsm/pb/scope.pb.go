@@ -218,7 +218,7 @@ type JobRights struct {
 	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	Loop          string                 `protobuf:"bytes,4,opt,name=loop,proto3" json:"loop,omitempty"` // that holds the lease
 	Keys          []string               `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty"`
-	Id            uint64                 `protobuf:"fixed64,6,opt,name=id,proto3" json:"id,omitempty"`                 // the beginning of secret_sum, which tells the credentials of a lease apart
+	Id            uint64                 `protobuf:"varint,6,opt,name=id,proto3" json:"id,omitempty"`                  // the beginning of secret_sum, which tells the credentials of a lease apart
 	Incarnation   string                 `protobuf:"bytes,7,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // of the board
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -344,7 +344,7 @@ const file_fsm_pb_scope_proto_rawDesc = "" +
 	"generation\x12\x12\n" +
 	"\x04loop\x18\x04 \x01(\tR\x04loop\x12\x12\n" +
 	"\x04keys\x18\x05 \x03(\tR\x04keys\x12\x0e\n" +
-	"\x02id\x18\x06 \x01(\x06R\x02id\x12 \n" +
+	"\x02id\x18\x06 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\a \x01(\tR\vincarnationB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
