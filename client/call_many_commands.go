@@ -15,6 +15,12 @@ import (
 func (b *Board) withLoop(ctx context.Context, label string, run func(context.Context, *Loop) error) error {
 	ctx = WithIdempotencyKey(partway.Track(ctx), "") // one key cannot identify several commands
 	loop, err := b.OpenLoop(ctx, LoopOptions{Label: label})
+	if errors.Is(err, ErrForbidden) {
+		// The credential of a job opens no loop. It may use its worker's, with idempotency keys.
+		if about, _, _ := b.Describe(ctx, ReadOptions{}); about.GetJob() != nil {
+			return ofAllCommands(ctx, run(ctx, b.AttachLoop(about.Job.Loop)))
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -44,6 +44,8 @@ func jobMaySend(job *boardpb.JobRights, operation any) (isListed, isOwn bool) {
 			GetGeneration() uint64
 		})
 		return true, own(held.GetKey(), held.GetGeneration())
+	case *boardpb.WaitCancel: // a job has no waiting claims, so this only looks up the answer to one of its idempotency keys
+		return true, o.Seq == 0
 	case *boardpb.MarkRead: // of the news only
 		return o.ThroughMessage == 0 && len(o.Messages)+len(o.Held) == 0, o.Loop == "" || o.Loop == job.Loop
 	case *boardpb.LendBudget:

@@ -193,7 +193,7 @@ const (
 func WaitCancel(x *state.Txn, o *boardpb.WaitCancel) *boardpb.Result {
 	c := x.Command()
 	claim := &boardpb.Command{Actor: c.Actor, Loop: c.Loop, Seq: o.Seq, IdempotencyKey: o.IdempotencyKey}
-	if w := x.WaitByID(state.WaitID(state.Principal(c.Actor), c.Loop, o.Seq, o.IdempotencyKey)); w != nil && w.Loop == c.Loop {
+	if w := x.WaitByID(state.WaitID(state.Requester(c.Actor), c.Loop, o.Seq, o.IdempotencyKey)); w != nil && w.Loop == c.Loop {
 		x.As(command(x, w), func() { conclude(x, w, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED}) })
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED}
 	}

@@ -52,6 +52,12 @@ func TestAJobsTokenConfinesItOnEveryNodeWithoutAuth(t *testing.T) {
 		job.call(200, held.leaseRoute("steps"), `{"steps":[{"name":"a","value":1}]}`, "Raftboard-As: w1:worker,operator")
 		job.call(200, held.leaseRoute("add"), `{"counts":{"usd":1}}`)
 		job.call(200, held.leaseRoute("report"), `{"progress":"half"}`)
+		post := func() string {
+			return job.call(200, "POST /items", `{"to":"jobs/acme/parts","value":1}`, "Idempotency-Key: part").text("key")
+		}
+		if first, again := post(), post(); first != again {
+			t.Errorf("a repeated post has the keys %s and %s", first, again)
+		}
 		job.call(403, "GET /keys/findings/acme/a", "", "Raftboard-As: w2")
 		job.call(403, held.leaseRoute("credential"), groupScope)
 		job.call(403, "POST /claims", `{"next":"jobs/acme/**"}`)
@@ -119,6 +125,11 @@ func TestAJobsToolsWorkWithinItsScope(t *testing.T) {
 		worker := c.with("Raftboard-As: w1")
 		held, job := startJob(worker, c, "jobs/acme/1")
 		job = job.with("Raftboard-Agent: scout")
+		var items []string
+		for i := range 300 {
+			items = append(items, fmt.Sprintf(`{"key":"jobs/acme/many/%d","text":"x"}`, i))
+		}
+		manyItems := strings.Join(items, ",")
 		unusable := regexp.MustCompile(`bb_(send|inbox|lock|claim\b|finish)|mem_|phase_|"trace"|pause|acme-2|other/|secret`)
 		for _, read := range []string{"GET /tools?toolsets=all", "GET /prompt", "GET /prompt?face=cli", "GET /schema", "GET /keys"} {
 			if found := unusable.FindString(job.call(200, read, "").body); found != "" {
@@ -137,6 +148,7 @@ func TestAJobsToolsWorkWithinItsScope(t *testing.T) {
 			{"bb_post", `{"to":"jobs/acme/parts","items":[{"text":"count mice"}]}`, "jobs/acme/parts/"},
 			{"bb_post", `{"items":[{"key":"jobs/acme/2","text":"count owls"}]}`, "posted 1 item"},
 			{"bb_claims", `{}`, "^2 ready, 1 held"},
+			{"bb_post", `{"items":[` + manyItems + `]}`, "posted 300 items"},
 			{"bb_steer", `{"action":"cancel","keys":["jobs/acme/2"]}`, "cancelled"},
 			{"bb_claims", `{"keys":["jobs/acme/2"],"wait":5}`, "cancelled"},
 		} {

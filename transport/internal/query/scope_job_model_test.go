@@ -51,7 +51,7 @@ const (
 
 	// allowedForJobs repeats the two lists, so that nobody lets a job do more by accident, and so that the walk is known to get somewhere.
 	allowedForJobs = `set append delete txn invalidate enqueue heartbeat release complete fail work_batch report store_steps add_counts
-		wait_for repeat_children lend_budget cancel_items retry_items edit_items mark_read forget_lanes emit
+		wait_for repeat_children lend_budget cancel_items retry_items edit_items mark_read wait_cancel forget_lanes emit
 		get history content attachments list dump diff search find view news describe rules loop_status leases queue results why tree steps waits
 		logs review follow`
 )
@@ -108,6 +108,7 @@ func newJobModel(t *testing.T, seed uint64, worked map[string]int) *jobModel {
 		namespaces {pattern: "findings/**" mode: MODE_APPEND} namespaces {pattern: "notes/**" mode: MODE_SHARED}}}`)
 	m.loop, m.other = m.onBoth(on+`loop_open {ttl_ms: 600000}`).Loop, m.onBoth(on+`loop_open {ttl_ms: 600000}`).Loop
 	m.onBoth(on + `queue_set {pattern: "jobs/**" max_running: 1000}`)
+	m.onBoth(on + `queue_set {pattern: "jobs/*/**" each: true max_running: 5 budgets {name: "usd" limit: 5} per_job {name: "usd" value: 0.5}}`)
 	m.onBoth(on + `enqueue {items {key: "jobs/a/1" value: "\"red\""} items {key: "jobs/a/2" value: "2"} items {key: "jobs/a/3" value: "3"}}`)
 	m.onBoth(on + `append {key: "findings/a/x" value: "\"red fox\""}`)
 	for _, key := range []string{modelItem, "jobs/a/2"} { // the same loop holds another item of the group
@@ -146,6 +147,7 @@ func (m *jobModel) workOutside() {
 		fmt.Sprintf(`set {key: "notes/n/%s" value: "\"%s\"" overwrite: true}`, group, m.words()),
 		fmt.Sprintf(`post {content: %q no_parent: true}`, m.words()),
 		fmt.Sprintf(`file_create {path: "/shared_memory/%s" text: %q}`, group, m.words()),
+		`claim_next {pattern: "jobs/none/*" wait_ms: 60000}`,
 		`lock_paths {paths: "src"}`)
 	m.now++
 	r := m.busy.apply(m.now, m.parse(modelWorker+`board: "b" loop: %q idempotency_key: %q %s`, pick(m, m.loop, m.other), m.idempotencyKey(), op))
@@ -156,7 +158,7 @@ func (m *jobModel) workOutside() {
 }
 
 func (m *jobModel) idempotencyKey() string {
-	return pick(m, "", "", "", fmt.Sprint("k", m.rand.IntN(40)))
+	return pick(m, "", "", "", fmt.Sprint("k", m.rand.IntN(8)))
 }
 
 func (m *jobModel) key() string {
@@ -169,7 +171,7 @@ func (m *jobModel) key() string {
 func (m *jobModel) text(field string) string {
 	switch field {
 	case "pattern", "patterns", "subscribe", "pinned", "namespace":
-		return pick(m, "**", "jobs/**", "jobs/a*/**", "jobs/*/1", "findings/**", "notes/**", "jobs/a/**", "jobs/a/**", "jobs/a/*", "findings/a/**", "notes/*/a", m.key())
+		return pick(m, "**", "jobs/**", "jobs/*/**", "jobs/a*/**", "jobs/*/1", "findings/**", "notes/**", "jobs/a/**", "jobs/a/**", "jobs/a/*", "findings/a/**", "notes/*/a", m.key())
 	case "prefix":
 		return pick(m, "", "jobs", "findings/", "findings/a", "findings/b", "notes/n", "notes/n/b")
 	case "cites", "ref":
@@ -180,6 +182,10 @@ func (m *jobModel) text(field string) string {
 		return m.words()
 	case "name", "names", "step", "id", "nonce", "assignee":
 		return pick(m, "list", "abcdef12")
+	case "idempotency_key":
+		return fmt.Sprint("k", m.rand.IntN(8))
+	case "group", "after":
+		return pick(m, "a", "a-b", "b", m.key())
 	case "items":
 		return pick(m, "jobs/a/3", "jobs/a/3", "jobs/b/1", "jobs/**")
 	case "status":
@@ -200,7 +206,7 @@ func (m *jobModel) fill(to protoreflect.Message, depth int) {
 	for i := range fields.Len() {
 		d := fields.Get(i)
 		isUsual := slices.Contains([]protoreflect.Name{"key", "generation", "value", "pattern", "items", "ref", "name", "steps", "ops", "counts", "attempts",
-			"pieces", "text", "loop", "nonce"}, d.Name())
+			"overwrite", "pieces", "idempotency_key", "text", "loop", "nonce"}, d.Name())
 		isChosen := isUsual && m.rand.IntN(8) > 0 || m.rand.IntN(12) == 0
 		isArm := d.ContainingOneof() != nil && !d.HasOptionalKeyword()
 		if isArm {
@@ -317,8 +323,12 @@ func (m *jobModel) listOutside() (records []string) {
 			isJobs = !scope.HidesName(v.Ref)
 		case *boardpb.Ancestry:
 			isJobs = !scope.HidesName(v.Ref)
-		case *boardpb.QueueRule:
-			record = &boardpb.QueueRule{Pattern: v.Pattern, Paused: v.Paused, MaxRunning: v.MaxRunning}
+		case *boardpb.QueueRule: // a shared rule counts the job's work too
+			if isJobs = scope.Covers(v.Pattern); arm.Name() != "group_rule" {
+				record = &boardpb.QueueRule{Pattern: v.Pattern, Paused: v.Paused, MaxRunning: v.MaxRunning}
+			}
+		case *boardpb.GroupTurn:
+			isJobs = strings.HasSuffix(v.Id, " a")
 		case *boardpb.Event: // a refusal is noted under the job's name
 			isJobs = v.Key == "" || scope.Reaches(v.Key)
 		case interface{ GetKey() string }:
@@ -406,7 +416,10 @@ func TestAJobsCredentialReadsAndChangesNothingOutsideItsScope(t *testing.T) {
 
 func walkJobModel(t *testing.T) {
 	worked := map[string]int{}
-	for seed := range uint64(30) {
+	want := strings.Fields(allowedForJobs)
+	isMissing := func(name string) bool { return worked[name] == 0 }
+	// A new field of the protocol changes the walk, so it goes on until everything has succeeded once.
+	for seed := uint64(0); seed < 30 || seed < 300 && slices.ContainsFunc(want, isMissing); seed++ {
 		m := newJobModel(t, seed, worked)
 		for range 30 {
 			m.workOutside()
@@ -437,14 +450,13 @@ func walkJobModel(t *testing.T) {
 			m.query()
 		}
 	}
-	want := strings.Fields(allowedForJobs)
 	for name := range worked {
 		if !slices.Contains(want, name) && !strings.HasPrefix(name, "outside ") {
 			t.Errorf("a job could use %s", name)
 		}
 	}
 	for _, name := range append(want, "outside post", "outside file_create", "outside lock_paths", "outside complete", "outside invalidate") {
-		if worked[name] == 0 {
+		if isMissing(name) {
 			t.Errorf("%s never succeeded", name)
 		}
 	}
