@@ -191,6 +191,23 @@ def test_a_worker_gets_its_options_for_input_and_scope(board):
         board.post_and_wait("jobs/acme", {"topic": "other"})
 
 
+def test_a_group_that_has_spent_its_budget_ends_the_run_and_a_run_has_its_whole_cost(board, binary):
+    def job(lease):
+        lease.add(usd=0.05)
+        if lease.input:
+            lease.wait_for("part", lease.board.post_to("jobs/acme", 0, child=True))
+
+    board.add_worker("jobs/*/**", job)
+    key = board.post_to("jobs/acme", 1)
+    subprocess.run([binary, "queue", "limit", "jobs/*/**", "--each", "--budget", "usd=0.15"], check=True)
+    board.run_jobs()
+    [item] = board.results(key)
+    assert (item.sums, item.run_sums, item.run_partial) == ({"usd": 0.1}, {"usd": 0.15}, "")
+    board.post_to("jobs/acme", 0)
+    assert board.post_and_wait("jobs/other", 0) is None
+    assert board.counts("jobs/acme/*")["ready"] == 1
+
+
 async def nap(lease):
     await lease.sleep("nap", 3600)
     question = await lease.board.post_to("approvals", "go on?", ask="ann")
