@@ -108,12 +108,15 @@ func TestRemovedChildrenLeaveABoundedRecordThatGoesWithTheirParent(t *testing.T)
 	}
 	r.wantRunSums("claims/0", 1, 20, "")
 	r.purges(`pattern: "claims/pages/**" state: LEASE_STATE_DONE`)
+	if got := r.finishJob(r.upload()); got.Outcome != boardpb.Outcome_OUTCOME_OK { // as from a backup
+		t.Fatal(got)
+	}
 	r.twin = r.restored()
 	r.wantRunSums("claims/0", 1, 20, "")
 	if stored := r.storedRunCounts(); len(stored) != 1 || len(stored[0].Removed) != 8 || stored[0].Removed[0].Pattern != "claims/pages/**" {
 		t.Errorf("the board stores %v", stored)
 	}
-	if r.purges(ofDoneItems); len(r.storedRunCounts()) > 0 {
+	if r.eraseAll(func() {}, "claims/0"); len(r.storedRunCounts()) > 0 {
 		t.Error("the record has outlived its item")
 	}
 }

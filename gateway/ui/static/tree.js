@@ -40,7 +40,7 @@ const INCOMPLETE =
 /** @type {Record<string, string>} */
 const REMOVED = {
   some: "The board has removed items that these jobs posted or waited for. They are not listed, nor counted as items.",
-  perhaps: "The board has removed items since this run began, and cannot tell whether any belonged to it. Those are not listed, nor counted as items.",
+  perhaps: "The board has removed items since this run began, and cannot tell whether any belonged to it. Those are not listed.",
 };
 
 export const LIMITED = "Your token is limited to some keys. The totals leave out any other items, and all that descends from those.";
