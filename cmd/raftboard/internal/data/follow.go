@@ -100,6 +100,9 @@ func (p *runPrinter) print(e *wirepb.FollowEvent) error {
 	case wirepb.FollowEvent_KIND_PROGRESS:
 		p.note(e.Key + ": " + render.Safe(e.Progress))
 	default:
+		if e.Kind == wirepb.FollowEvent_KIND_END && e.Key == p.source.key {
+			p.endLine()
+		}
 		p.note(e.Key + " is " + e.State.Word() + endingOf(e))
 	}
 	return nil
