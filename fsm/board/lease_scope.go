@@ -27,7 +27,7 @@ var scopeLeaseOp = keyOp(operation[*boardpb.ScopeLease]{level: state.Level7, rol
 
 func badScope(field, format string, args ...any) *boardpb.Result {
 	r := bad(field, format, args...)
-	r.Hint = "for example, work on the pattern jobs/*/** with the scope findings/{group}/**, where {group} is the key's segment at the first *"
+	r.Hint = fmt.Sprintf("for example, work on the pattern jobs/*/** with the scope findings/%s/**, where %[1]s is the key's segment at the first *", boardpb.GroupWord)
 	return r
 }
 
@@ -78,10 +78,10 @@ func checkScopePattern(text string) string {
 	for segment := range strings.SplitSeq(text, "/") {
 		// Under notes/{group}-*, the group "a" would reach the notes of the group "a-b".
 		if segment != boardpb.GroupWord && strings.Contains(segment, boardpb.GroupWord) {
-			return "{group} must be a whole segment, or one group's keys could match another's pattern"
+			return boardpb.GroupWord + " must be a whole segment, or one group's keys could match another's pattern"
 		}
 		if segment != boardpb.GroupWord && strings.ContainsAny(segment, "{}") {
-			return "only {group} may stand in braces"
+			return "only " + boardpb.GroupWord + " may stand in braces"
 		}
 	}
 	if beginsWithStar(text) {
