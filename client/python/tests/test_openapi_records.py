@@ -43,6 +43,7 @@ PARSED = {
     raftboard.Result: "Result",
     raftboard.Retried: "Retried",
     raftboard.Rule: "Rule",
+    raftboard.EachLimits: "EachLimits",
     raftboard.RunEvent: "RunEvent",
     raftboard.Sent: "sendMessage",
     raftboard.Standings: "getStandings",

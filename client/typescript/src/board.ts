@@ -10,6 +10,7 @@ import { failure, hasCode, Permanent, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
 import { follow } from "./follow.js";
 import { isObject, refuseLostGetters } from "./getters.js";
+import { limitQueue, readGroup, readGroups } from "./groups.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
 import { checkHidden } from "./hidden-files.js";
 import { rethrowWithMethod, rethrowWithOptions, rethrowWithVersion, withHint } from "./hints.js";
@@ -653,6 +654,24 @@ export class Board {
   async cancel(items: string | readonly string[], options: api.CancelOptions = {}): Promise<api.Steered> {
     refuseUnknownOptions("cancel", options);
     return cancel({ send: (...request) => this.#send(...request), warn: this.#session.warn }, items, options);
+  }
+
+  /** Limits how many items of a pattern run at once, how fast they start, or what they spend: all together, or each group apart. */
+  async limitQueue(pattern: string, options: api.LimitOptions): Promise<void> {
+    refuseUnknownOptions("limitQueue", options);
+    return limitQueue((...request) => this.#send(...request), pattern, options);
+  }
+
+  /** Reads one group of a pattern that has limits for `each`, even one that the board has never seen. A token needs only its keys. */
+  async group(pattern: string, name: string, options: { signal?: AbortSignal } = {}): Promise<api.Group> {
+    refuseUnknownOptions("group", options);
+    return readGroup((...request) => this.#send(...request), pattern, name, options.signal);
+  }
+
+  /** Yields by name the groups of such a pattern that have ready or running items, limits of their own, or spending. */
+  async *groups(pattern: string, options: api.GroupsOptions = {}): AsyncGenerator<api.Group> {
+    refuseUnknownOptions("groups", options);
+    yield* readGroups((...request) => this.#send(...request), pattern, options);
   }
 
   /** Puts parked items back into the queue, or those of another `status`. It selects items and throws as `cancel` does. */

@@ -256,6 +256,47 @@ export interface Counts extends Required<Pick<http.Counts, ItemStatus>> {}
 
 export type ItemStatus = "ready" | "delayed" | "blocked" | "held" | "parked" | "done" | "cancelled";
 
+/** A limit that is left out stays as it is. */
+export interface LimitOptions extends CallOptions {
+  /** The limits apply to each group apart. Under a pattern with "jobs" and a star as its first segments, "jobs/acme/1" is in the group "acme". */
+  each?: boolean;
+  /** With `each`: changes the named settings only for this group. */
+  group?: string;
+  /** With `group`: it has the default limits again. */
+  inherit?: boolean;
+  /** How many items may run at once. 0 removes the limit. */
+  running?: number;
+  /** At most `count` items start within any `perMs`. 0 removes the limit. */
+  rate?: { count: number; perMs: number } | 0;
+  /** No item starts once jobs have counted so much, as in "usd=50/30d,tokens=90000/m". "usd=none/30d" removes a budget. */
+  budget?: string;
+  /** What one job is expected to cost, as in "usd=1". It is reserved while the job runs, and charged if it crashes. */
+  perJob?: string;
+  /** The budgets whose sums begin again at 0, as in "usd/30d". */
+  reset?: string;
+  /** Groups take turns, as they always do under `each`. */
+  fair?: boolean;
+  reason?: string;
+}
+
+export interface GroupsOptions {
+  /** Only the groups that have spent a budget. */
+  spent?: boolean;
+  signal?: AbortSignal;
+}
+
+export interface Budget extends Pick<http.QueueBudget, "text" | "name" | "limit" | "per_ms" | "per_job" | "spent" | "left" | "reserved"> {}
+
+/** One group of a pattern that has limits for each group. */
+export interface Group extends Pick<http.Rule, "pattern" | "max_running" | "rate" | "running" | "holds_back" | "counts"> {
+  group: string;
+  /** None of its budgets is spent. */
+  has_budget: boolean;
+  budgets: Budget[];
+  /** The settings in which it does not follow the default, such as "budget usd/30d". */
+  own: string[];
+}
+
 export interface SteerOptions extends CallOptions {
   /** Selects only the items with one of these statuses. */
   status?: ItemStatus | readonly ItemStatus[];

@@ -62,7 +62,7 @@ from ._records import (
     Step,
 )
 from ._results import Removed
-from ._rules import Budget, Rate, Rule
+from ._rules import Budget, EachLimits, Rate, Rule
 from ._search import Hit, Hits
 from ._steering import Steered
 from ._summary import Stuck, WorkSummary
@@ -91,6 +91,7 @@ __all__ = [
     "Conflict",
     "ConflictCheck",
     "DigestPlan",
+    "EachLimits",
     "Entry",
     "Erased",
     "Error",

@@ -312,6 +312,8 @@ class Board(Client):
     open_queue = _call(AsyncBoard.open_queue)
     finish_queue = _call(AsyncBoard.finish_queue)
     rules = _call(AsyncBoard.rules)
+    group = _call(AsyncBoard.group)
+    groups = _iterate(AsyncBoard.groups)
 
     define_phase = _call(AsyncBoard.define_phase)
     phases = _iterate(AsyncBoard.phases)

@@ -2,10 +2,11 @@
 
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, NamedTuple, Self
+from urllib.parse import quote
 
 from ._client import Client
 from ._engine import log
@@ -50,6 +51,7 @@ class Budget(Record):
     name: str
     limit: float
     spent: float
+    left: float = 0  # The limit less `spent`, and never below 0.
     reserved: float  # What the running jobs are still expected to spend.
     stops: bool
     unreported: int  # Jobs that completed without this count, or were lost without it and without an estimate.
@@ -59,9 +61,31 @@ class Budget(Record):
     unreported_lost: int = 0  # The part of `unreported` that crashed or reached a time limit.
 
 
+def _parse_limits(members: Object) -> dict[str, Any]:
+    rate = members.get("rate")
+    return {
+        "rate": Rate(rate["count"], rate["per_ms"] / 1000) if rate else None,
+        "budgets": tuple(map(Budget.parse, members.get("budgets", ()))),
+    }
+
+
+@dataclass(frozen=True, kw_only=True)
+class EachLimits(Record):
+    """The limits that a rule sets for each of its groups. `board.groups` shows what those have spent."""
+
+    max_running: int | None = None
+    rate: Rate | None = None
+    budgets: tuple[Budget, ...] = ()
+    overrides: int  # How many groups have limits of their own.
+
+    @classmethod
+    def parse(cls, members: Object) -> Self:
+        return replace(super().parse(members), **_parse_limits(members))
+
+
 @dataclass(frozen=True, kw_only=True)
 class Rule(Record):
-    """The rule of a pattern.
+    """The rule of a pattern, or of one group of a pattern.
 
     While it allows no grant, `holds_back` is "paused", "running_limit", "rate_limit", "budget" or "budget_reserved".
     """
@@ -80,16 +104,26 @@ class Rule(Record):
     version: int = 0  # For `if_version`. Grants and spending do not change it.
     warning: str = ""  # Set if the rule can hold up the items that report a stalled queue. A change logs it.
     counts: dict[str, int] = field(default_factory=dict, hash=False)
+    each: EachLimits | None = None
+    group: str = ""  # This and `each_of`, the pattern that has `each`, are set only in the rule of a group.
+    each_of: str = ""
+    own: tuple[str, ...] = ()  # The settings in which a group does not follow `each`, such as "budget usd/30d".
 
     @classmethod
     def parse(cls, members: Object) -> Self:
-        rate, counts = members.get("rate"), members.get("counts")
+        each, counts = members.get("each"), members.get("counts")
         return replace(
             super().parse(members),
-            rate=Rate(rate["count"], rate["per_ms"] / 1000) if rate else None,
-            budgets=tuple(map(Budget.parse, members.get("budgets", ()))),
+            **_parse_limits(members),
             counts=Counts.parse(counts) if counts else {},
+            each=EachLimits.parse(each) if each else None,
+            own=tuple(members.get("own", ())),
         )
+
+    @property
+    def has_budget(self) -> bool:
+        """Whether none of its budgets is spent."""
+        return bool(self.json.get("has_budget", all(budget.spent < budget.limit for budget in self.budgets)))
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -167,6 +201,9 @@ class RuleCalls(Client):
         per_job: str | Mapping[str, float | str | None] | None = None,
         reset: str | None = None,
         fair: bool | None = None,
+        each: bool = False,
+        group: str | None = None,
+        inherit: bool = False,
         if_version: int | None = None,
         reason: str = "",
     ) -> list[Rule]:
@@ -180,15 +217,18 @@ class RuleCalls(Client):
         running item, and charges at least that for a crash or a time limit.
         `reset` names the budgets whose sums begin again at 0, each with its window: "usd, tokens/m".
         With `if_version`, nothing changes unless the rule has that `Rule.version`. 0 stands for no rule.
+        With `each`, the limits apply to each group apart. Under "jobs/*/**", "jobs/acme/1" is in the group "acme".
+        `group` then changes the named settings only for that group, and `inherit` gives it the default ones again.
         """
-        if all(change is None for change in (running, rate, budget, per_job, reset, fair)):
+        if not inherit and all(change is None for change in (running, rate, budget, per_job, reset, fair)):
             raise ValueError('give running=N or rate="100/m", or 0 to remove a limit; or budget="usd=50" or fair=True')
         amounts = {"budget": _amounts_text(budget), "per_job": _amounts_text(per_job), "reset": reset}
         if not isinstance(per_job, str | Mapping | None):
             raise TypeError('per_job needs the name of a count, as in per_job="usd=1"')
         per_time = None if rate is None else _rate_json(rate)
         limits = {"max_running": running, "rate": per_time, "fair": fair}
-        rules = await self._set_rule(pattern, reason, if_version=if_version, **limits, **amounts)
+        groups = {"each": each or None, "group": group, "inherit": inherit or None}
+        rules = await self._set_rule(pattern, reason, if_version=if_version, **limits, **amounts, **groups)
         # If the call has removed a limit, warn of the other rules that still have such a limit.
         removes_running = running == 0
         removes_rate = per_time and not per_time["count"]
@@ -213,6 +253,23 @@ class RuleCalls(Client):
     async def rules(self, pattern: str | None = None) -> list[Rule]:
         """List all rules, or those that overlap a pattern, with the counts of their items."""
         return [Rule.parse(rule) for rule in (await self._send(get("queues", pattern=pattern)))["rules"]]
+
+    async def group(self, pattern: str, name: str) -> Rule:
+        """Read one group of a pattern that has limits for `each`. Its `has_budget` says whether it may spend more.
+
+        A group that the board has never seen has the default limits. A token needs to reach only that group's keys.
+        """
+        if not name:
+            raise ValueError('give the name of a group, such as "acme"')
+        return Rule.parse(await self._send(get(f"queues/groups/{quote(name, safe='')}", pattern=pattern)))
+
+    async def groups(self, pattern: str, *, spent: bool = False) -> AsyncIterator[Rule]:
+        """Iterate by name over the groups that have ready or running items, limits of their own, or spending.
+
+        With `spent`, only those come that have spent a budget.
+        """
+        async for row in self._rows(get("queues/groups", pattern=pattern, spent=spent or None), "groups"):
+            yield Rule.parse(row)
 
     async def _set_rule(self, pattern: str, reason: str, **changes: Any) -> list[Rule]:
         answer = await self._send(post("queues", pattern=pattern, reason=reason or None, **changes))
