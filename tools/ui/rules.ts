@@ -27,6 +27,30 @@ async function queue(t: TestContext, name: string) {
 }
 
 export function ruleTests() {
+  test("rules: the groups of a rule come in pages, and each can get limits of its own", async (t) => {
+    const board = await newBoard("groups");
+    await board.post(Array.from({ length: 120 }, (_, i) => `c${1000 + i}`));
+    await board.call("queues", { pattern, each: true, max_running: 1, budget: "usd=5" });
+    await board.call("queues", { pattern, each: true, group: "c1119", budget: "usd=0" });
+    const group = (name: string) => board.call(`queues/groups/${name}?pattern=${pattern}`);
+    const page = await open(t, "groups/now");
+    await see(page, "spent 0 of usd=0");
+    await go(page, "groups/queues");
+    await fill(page, `Limit each ${pattern}`, { running: "2" });
+    await confirm(page, `Set the limits for each group of ${pattern}.`);
+    await see(page, "each group: 2 running, usd=5");
+
+    await page.getByRole("link", { name: `Groups of ${pattern}` }).click();
+    await fill(page, "Limit claims/c1000", { running: "7" });
+    await confirm(page, "Set the limits of claims/c1000.");
+    assert.partialDeepStrictEqual(await group("c1000"), { max_running: 7, own: ["max_running"] });
+    await page.getByRole("link", { name: "Next page" }).click();
+    await fill(page, "Use default claims/c1119");
+    await confirm(page, "Restored the default limits of claims/c1119.");
+    assert.partialDeepStrictEqual(await group("c1119"), { has_budget: true, max_running: 2 });
+    await audit(page, "groups");
+  });
+
   test("rules: Pause, Resume, Open and Finish act on the rule as it was shown, and only once", async (t) => {
     const { page, colleague, rule } = await queue(t, "toggles");
     const toggles = [

@@ -17,8 +17,11 @@ const isBlind = ({ unreported, spent, reported = spent }) => unreported > 0 && !
 /** @param {QueueBudget} budget */
 const needsPerson = (budget) => budget.stops || fillsLongWindow(budget) || isBlind(budget);
 
-/** The rules of the queues that have ready items and such a budget. @param {QueueRow[]} rows */
-export const budgetsInNeed = (rows) => rows.flatMap(({ rule }) => (rule?.counts?.ready && rule.budgets?.some(needsPerson) ? [rule] : []));
+/** The rules of the queues and groups that have ready items and such a budget. @param {QueueRow[]} rows */
+export const budgetsInNeed = (rows) =>
+  rows
+    .flatMap(({ rule, spentGroups = [] }) => (rule ? [rule, ...spentGroups] : []))
+    .filter((rule) => rule.counts?.ready && rule.budgets?.some(needsPerson));
 
 /** @param {Rule[]} rules */
 export const budgetTable = (rules) =>

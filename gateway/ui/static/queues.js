@@ -35,7 +35,17 @@ async function loadQueues(get, session) {
   const rows = new Map(
     (scope ? await countsOfScope(get, scope) : counts.queues).map((counts) => [counts.pattern, { pattern: counts.pattern, counts }]),
   );
-  for (const rule of rules) rows.set(rule.pattern, { pattern: rule.pattern, counts: rule.counts ?? { pattern: rule.pattern }, rule });
+  for (const rule of rules) {
+    const { pattern } = rule;
+    // The rules of groups come last, and one may have the pattern of an ordinary rule.
+    if (!rows.get(pattern)?.rule) rows.set(pattern, { pattern, counts: rule.counts ?? { pattern }, rule });
+  }
+  for (const row of rows.values()) {
+    // A scope within one group has that group's row already.
+    const hasRow = rules.some((rule) => rule.each_of === row.pattern);
+    if (!hasRow && (row.rule?.each?.budgets || row.rule?.each?.overrides))
+      row.spentGroups = (await get("queues/groups", { pattern: row.pattern, spent: true })).groups;
+  }
   // A token with a scope gets only the forecast for that scope. Each request takes its patterns out of this list.
   const patterns = scope ? [scope].filter((own) => rows.has(own)) : [...rows.keys()];
   while (patterns.length) {
@@ -112,13 +122,28 @@ const limitBadge = (text, reached) => html`<span class="badge ${reached ? "warn"
 /** The amounts may be raw JSON instead of numbers (see `parse` in api.js). @param {Pick<QueueBudget, "spent" | "limit">} budget */
 export const isSpent = ({ spent, limit }) => Number(JSON.stringify(spent)) >= Number(JSON.stringify(limit));
 
+/** @param {string} name @param {number} jobs */
+const unreportedBadge = (name, jobs) => jobs > 0 && html`<span class="badge warn">${plural(jobs, "job")} reported no ${name}</span>`;
+
 /** @param {QueueBudget} budget */
 function budgetBadges({ text, name, limit, spent, per_job, reported = 0, estimated, unreported }) {
   return [
     limitBadge(`spent ${amount(spent)} of ${text}`, isSpent({ spent, limit })),
     estimated && limitBadge(`${amount(reported)} reported, ${amount(estimated)} estimated`, false),
     per_job && limitBadge(`${amount(per_job)} ${name} per job`, false),
-    unreported > 0 && html`<span class="badge warn">${plural(unreported, "job")} reported no ${name}</span>`,
+    unreportedBadge(name, unreported),
+  ];
+}
+
+/** @param {NonNullable<Rule["each"]>} each */
+function eachBadges({ max_running, rate, budgets = [], overrides }) {
+  const limits = [max_running && `${number(max_running)} running`, rate && rateText(rate), ...budgets.map(({ text }) => text)].filter(
+    Boolean,
+  );
+  return [
+    limits.length > 0 && limitBadge(`each group: ${limits.join(", ")}`, false),
+    overrides > 0 && limitBadge(`${plural(overrides, "group")} with own limits`, false),
+    budgets.map(({ name, unreported }) => unreportedBadge(name, unreported)),
   ];
 }
 
@@ -133,12 +158,15 @@ export const ruleBadges = ({
   fair,
   budgets = [],
   holds_back,
+  each,
+  own,
 }) => html`<span class="badges">
   ${flagBadges({ paused, open })}${fair && limitBadge("fair turns", false)}
   ${max_running && limitBadge(`${number(running)} of ${number(max_running)} running`, running >= max_running)}
   ${rate && limitBadge(`rate ${number(recent_grants)} of ${rateText(rate)}`, recent_grants >= rate.count)}
   ${budgets.map(budgetBadges)}
   ${holds_back === "budget_reserved" && html`<span class="badge warn">running jobs may need the rest of the budget</span>`}
+  ${each && eachBadges(each)}${own && limitBadge(`its own: ${own.join(", ")}`, false)}
 </span>`;
 
 /** For as long as a pause lasts, a rule names who began it, whoever changes its limits. @param {Rule} rule */

@@ -21,6 +21,7 @@ import { LEADS } from "./roles.js";
  * @property {(shown: Shown) => unknown} body
  * @property {(form: FormData, rule?: Rule) => object} fields The members of the request, which are only those that the user changed.
  * @property {boolean} [asksForPattern]
+ * @property {{pattern: string, group?: string}} [each] The change is about the limits for each group of this pattern, or of one group.
  * @property {(shown: Shown) => string | undefined} [obstacle] Why the change cannot be made at all.
  * @property {(other: Rule) => unknown} [stillApplies] Whether another rule may keep the change from having its effect.
  */
@@ -32,10 +33,10 @@ const summary = (rule) => html`<p class="key">${rule.pattern}</p>${ruleBadges(ru
  * @param {Change} change @param {string} pattern @param {Answer<"setQueueRule", "changed"> & {rules?: Rule[]}} answer
  * @returns {string | DialogContent}
  */
-function outcome({ verb, past, stillApplies }, pattern, { changed, rules = [] }) {
+function outcome({ verb, past, stillApplies, each }, pattern, { changed, rules = [] }) {
   let title = changed ? `${past} ${pattern}.` : `The rule of ${pattern} was like that already.`;
   for (const rule of rules) if (rule.budgets?.some((b) => b.stops)) title += ` ${rule.pattern} has spent its budget; Limit raises it.`;
-  const others = rules.filter((other) => other.pattern !== pattern && stillApplies?.(other));
+  const others = rules.filter((other) => !other.group && other.pattern !== (each?.pattern ?? pattern) && stillApplies?.(other));
   const warning = rules.find((own) => own.pattern === pattern)?.warning;
   if (warning)
     return { title, verb, body: html`<p class="notice warn" role="alert">Now ${warning}.</p>`, brief: `${title} Now ${warning}.` };
@@ -43,6 +44,17 @@ function outcome({ verb, past, stillApplies }, pattern, { changed, rules = [] })
   const rest = html`<p class="notice warn" role="alert">Other rules still apply to some or all of its items.</p>
     ${others.map((other) => html`<div>${summary(other)}</div>`)}`;
   return { title, verb, body: rest, brief: `${title} Other rules still apply: ${others.map((other) => other.pattern).join(", ")}` };
+}
+
+/**
+ * The limits for each group come in the form of a rule, so that the same fields edit them.
+ * @param {Change} change @param {string | undefined} pattern @param {Rule[]} rules @returns {Rule | undefined}
+ */
+function ruleToChange({ each }, pattern, rules) {
+  const rule = rules.find((own) => own.pattern === pattern && own.each_of === (each?.group && each.pattern));
+  if (!rule || !each || each.group) return rule;
+  const { max_running, rate, budgets } = rule.each ?? {};
+  return { ...rule, max_running, rate, budgets, fair: false, running: 0, recent_grants: 0, holds_back: undefined, each: undefined };
 }
 
 /**
@@ -56,7 +68,7 @@ async function dialog(change, shownPattern, session) {
   const { verb, asksForPattern } = change;
   /** @type {Answer<"listQueueRules", "versioned"> & {rules: Rule[]}} */
   const { rules, versioned = false } = await reader(session.board)("queues", { pattern: shownPattern ?? session.scope });
-  const rule = rules.find((own) => own.pattern === shownPattern);
+  const rule = ruleToChange(change, shownPattern, rules);
   const obstacle = change.obstacle?.({ rule, versioned });
   if (obstacle) return { title: `You cannot ${verb.toLowerCase()} ${shownPattern}`, verb, body: html`<p>${obstacle}</p>` };
   let pattern = shownPattern ?? "";
@@ -70,7 +82,7 @@ async function dialog(change, shownPattern, session) {
       if (asksForPattern) pattern = typed(form, "pattern");
       const version = (pattern === shownPattern && rule?.version) || 0; // 0 stands for no rule
       const request = { pattern, ...change.fields(form, rule), reason: typed(form, "reason"), if_version: versioned ? version : undefined };
-      return outcome(change, pattern, await write("queues", request));
+      return outcome(change, pattern, await write("queues", change.each ? { ...request, ...change.each, each: true } : request));
     },
   };
 }
@@ -112,13 +124,16 @@ const FINISH = toggle(
 const paceTexts = (rule) => ({ running: String(rule?.max_running ?? ""), rate: rule?.rate ? rateText(rule.rate) : "" });
 
 /** @param {Rule} [rule] @param {boolean} [versioned] */
-const limitFields = (rule, versioned) => html`<div class="fields">
+const amountFields = (rule, versioned) => html`<div class="fields">
   <label>Most items at a time<input name="running" type="number" min="0" placeholder="no limit" defaultValue=${paceTexts(rule).running} /></label>
   ${textField("Rate (100/m, or 5/10s)", "rate", "no limit", paceTexts(rule).rate)}
 </div>
 ${budgetFields(rule, versioned)}
-<p><small>With an estimate, a new budget need not learn what a job costs before it starts several.</small></p>
-${checkbox("Fair: groups of items take turns", "fair", Boolean(rule?.fair))}`;
+<p><small>With an estimate, a new budget need not learn what a job costs before it starts several.</small></p>`;
+
+/** @param {Rule} [rule] @param {boolean} [versioned] */
+const limitFields = (rule, versioned) =>
+  html`${amountFields(rule, versioned)}${checkbox("Fair: groups of items take turns", "fair", Boolean(rule?.fair))}`;
 
 /** @param {string} text */
 function parseRate(text) {
@@ -193,15 +208,54 @@ const RESET = {
   fields: (form) => unlessEmpty({ reset: form.getAll("reset").join() || undefined }, "no budget is ticked", "tick those to reset"),
 };
 
+/** @param {string} pattern @returns {Change} */
+const limitEach = (pattern) => ({
+  ...LIMIT,
+  verb: "Limit each",
+  past: "Set the limits for each group of",
+  each: { pattern },
+  body: ({ rule, versioned }) =>
+    html`<p>These limits apply to each group apart. A group is the keys that share the segment at the first star.</p>
+      ${amountFields(rule, versioned)}`,
+});
+
+/** @type {Change} */
+const LIMIT_GROUP = {
+  ...LIMIT,
+  body: ({ rule, versioned }) =>
+    html`<p>What you change here no longer follows the default for each group. An empty field removes its limit.</p>
+      ${amountFields(rule, versioned)}`,
+};
+
+const INHERIT = toggle("Use default", "Restored the default limits of", "The group loses its own limits. What it has spent still counts.", {
+  inherit: true,
+});
+
+/** @param {Rule} rule of a group */
+export function groupActions({ pattern, each_of = "", group, budgets, own }) {
+  const action = (/** @type {Change} */ change) =>
+    button({ ...change, each: { pattern: each_of, group } }, pattern, change !== LIMIT_GROUP);
+  return html`<span class="actions">${action(LIMIT_GROUP)}${budgets && action(RESET)}${own && action(INHERIT)}</span>`;
+}
+
 /** @param {string} pattern @param {Rule} [rule] */
 export const pauseAction = (pattern, rule) => button(rule?.paused ? RESUME : PAUSE, pattern);
 
 /** @param {Rule} rule */
-export const budgetActions = ({ pattern }) => html`<span class="actions">${button(LIMIT, pattern)}${button(RESET, pattern, true)}</span>`;
+export const budgetActions = (rule) =>
+  rule.group ? groupActions(rule) : html`<span class="actions">${button(LIMIT, rule.pattern)}${button(RESET, rule.pattern, true)}</span>`;
+
+/** Whether the first star of a pattern is a whole segment, with more segments behind it. @param {string} pattern */
+const hasGroups = (pattern) => /^(?:[^*]*\/)?\*\//.test(pattern);
 
 /** @param {QueueRow} row */
-export const ruleActions = ({ pattern, rule }) => html`<span class="actions">
-  ${pauseAction(pattern, rule)}${button(LIMIT, pattern, true)}${rule?.budgets && button(RESET, pattern, true)}${button(rule?.open ? FINISH : OPEN, pattern, true)}
-</span>`;
+export function ruleActions({ pattern, rule }) {
+  if (rule?.group) return groupActions(rule);
+  const mayLimitEach = rule?.each || (rule && hasGroups(pattern));
+  return html`<span class="actions">
+    ${pauseAction(pattern, rule)}${button(LIMIT, pattern, true)}${mayLimitEach && button(limitEach(pattern), pattern, true)}
+    ${rule?.budgets && button(RESET, pattern, true)}${button(rule?.open ? FINISH : OPEN, pattern, true)}
+  </span>`;
+}
 
 export const addRuleAction = () => button(ADD);

@@ -2,7 +2,10 @@
 import { addRuleAction, ruleActions } from "../actions/rules.js";
 import { pace } from "../format.js";
 import { counted, lastChange, ruleBadges, timeLeft, useQueues } from "../queues.js";
+import { currentRoute, href } from "../route.js";
+import { h } from "../third_party/preact.js";
 import { card, html, itemsLink, show, table } from "../widgets.js";
+import { Groups } from "./groups.js";
 
 /** @param {Forecast} forecast */
 function effectOfRule({ unknown, held_back }) {
@@ -15,6 +18,7 @@ function state({ pattern, rule, forecast }) {
   // `other` is the pattern of another queue whose rule holds this queue back.
   const other = forecast?.rule && forecast.rule !== pattern && forecast.rule;
   return html`${rule ? [ruleBadges(rule), lastChange(rule)] : html`<span class="clamp">No rule of its own</span>`}
+    ${rule?.each && html`<small><a href=${href("queues", { groups: pattern })} aria-label="Groups of ${pattern}">Groups</a></small>`}
     ${other && html`<small>${other} ${effectOfRule(forecast)}</small>`}`;
 }
 
@@ -32,6 +36,11 @@ const COLUMNS = [
 ];
 
 export function Queues() {
+  const { params } = currentRoute();
+  return params.groups ? h(Groups, { params }) : h(AllQueues, {});
+}
+
+function AllQueues() {
   return show(useQueues(), (rows) =>
     card(
       "Namespaces and rules",
