@@ -30,7 +30,6 @@ func TestNoGroupPassesItsLimitOrDelaysAnother(t *testing.T) {
 	for seed := range *queueWalks / 4 {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkRules(t, seed, seen, (*ruleWalk).addGroups) })
 	}
-	t.Log(seen)
 	for _, what := range []string{"passed a group at its running limit", "passed a group at its rate", "passed a group without budget",
 		"passed a group with a reserve", "own limits", "forgotten group", "replaced estimate", "nested turns"} {
 		if seen[what] == 0 {

@@ -90,6 +90,22 @@ func loadsOfEachRecord() map[string]func(r budgetRig) {
 				r.must(`loop: %q wait_for {key: %q generation: 1 name: "rest" sleep: true timeout_ms: 9000000}`, loop, got.Key)
 			})
 		},
+		"groups that have spent": func(r budgetRig) {
+			r.do(levelOf(MaxLevel))
+			r.must(`queue_set {pattern: "claims/*" each: true rate {count: 9 per_ms: 3200000} budgets {name: "usd" limit: 9 per_ms: 3200000}}`)
+			loop := r.must(`loop_open {}`).Loop
+			each(func(i int) {
+				key := fmt.Sprintf(`key: "claims/%d" generation: 1`, i)
+				r.must(`loop: %q claim {key: "claims/%d"}`, loop, i)
+				r.must(`loop: %q release {%s} with_report {attempts {%[2]s counts {name: "usd" value: 1}}}`, loop, key)
+			})
+		},
+		"groups with limits of their own": func(r budgetRig) {
+			r.do(levelOf(MaxLevel))
+			each(func(i int) {
+				r.must(`queue_set {pattern: "claims/*" each: true group: "%d" max_running: 2 budgets {name: "usd" limit: 9}}`, i)
+			})
+		},
 		"pointers": func(r budgetRig) {
 			r.do(levelOf(MaxLevel))
 			for i := range limits.MaxPointers {

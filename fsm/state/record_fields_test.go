@@ -107,6 +107,7 @@ func laterDigestsCoverEveryField(t *testing.T) {
 	hashesEveryField(t, (*encoder).spared)
 	hashesEveryField(t, (*encoder).removed)
 	hashesEveryField(t, (*encoder).rule)
+	hashesEveryField(t, (*encoder).groupRule)
 	hashesEveryField(t, (*encoder).followUp)
 	hashesEveryField(t, (*encoder).steered)
 	hashesEveryField(t, (*encoder).trigger)

@@ -44,6 +44,11 @@ func TestALimitedTokenLearnsNothingOfOtherKeys(t *testing.T) {
 					t.Errorf("%s lacks %s: %s", read, want, busy[read])
 				}
 			}
+			for _, read := range []string{"GET /queues/groups/red?pattern=", "GET /queues/groups?pattern="} {
+				if got := busy[read+url.QueryEscape("claims/*/**")]; level == 0 && !strings.Contains(got, `"has_budget":true`) {
+					t.Errorf("%s does not show red its own group: %s", read, got)
+				}
+			}
 			if read := "GET /logs?key=claims/red/for-all"; strings.Contains(busy[read], "one job") != (level == 0) {
 				t.Errorf("only level 7 knows that a worker for all keys has run an item alone, but %s: %s", read, busy[read])
 			}
@@ -72,7 +77,14 @@ func answersToRed(t *testing.T, level uint32, busy bool) map[string]string {
 			return n.stranger.with("Authorization: Bearer " + n.operator.call(200, "POST /v1/tokens", `{"principal":"`+name+`",`+scope+`}`).text("token"))
 		}
 		red := login("red", `"roles":["worker","orchestrator","supervisor"],"keys":["claims/red/**"]`)
-		fillForTwoTeams(login("boss", `"roles":["worker","orchestrator"]`), red, busy)
+		boss := login("boss", `"roles":["worker","orchestrator"]`)
+		if level == 0 {
+			boss.call(200, "POST /queues", `{"pattern":"claims/*/**","each":true,"budget":"usd=90,eur=9","per_job":"usd=1,eur=0.1"}`)
+		}
+		if level == 0 && busy {
+			boss.call(200, "POST /queues", `{"pattern":"claims/*/**","each":true,"group":"green","max_running":1}`)
+		}
+		fillForTwoTeams(boss, red, busy)
 		held := red.call(200, "GET /claims?pattern=claims/red/mine", "")
 		names := strings.NewReplacer("LEASE", held.text("claims.0.lease"), "LOOP", held.text("claims.0.loop"))
 		reads := everyRouteRead(t)
@@ -171,7 +183,7 @@ func fillForTwoTeams(c, red *session, busy bool) {
 
 // sampleValues is a constant: what the reads are asked, by the name of a parameter.
 var sampleValues = map[string][]string{
-	"pattern": {"claims/red/**", "claims/red/made-*", "claims/**"}, "prefix": {"claims/red"}, "text": {"task"}, "about": {"task"}, "query": {"task"},
+	"pattern": {"claims/red/**", "claims/red/made-*", "claims/**", "claims/*/**"}, "group": {"red", "blue"}, "prefix": {"claims/red"}, "text": {"task"}, "about": {"task"}, "query": {"task"},
 	"lease": {"LEASE"}, "id": {"LOOP"}, "loop": {"LOOP"}, "feeders": {"0"}, "from_rev": {"0"}, "from": {"0"}, "after_rev": {"0"}, "name": {"w"},
 	"phase": {"p"}, "path": {"/shared_memory/a", "shared_memory/a"}, "sequence": {"1"}, "version_read": {"1"}, "board": {"default"},
 	"patterns": {"claims/red/**", "claims/**"}, "watch": {"lease:claims/red/**", "lease:claims/**"}, "holder": {"boss"}, "scrub_point": {"1"},

@@ -210,7 +210,7 @@ func totalsOf(b *fsmstate.Board) totals {
 	}
 	for _, r := range b.RuleStates() {
 		t.paused += uint64(oneIf(r.Stops()))
-		t.limited += uint64(oneIf(r.MaxRunning > 0 || r.Rate.GetCount() > 0 || len(r.Budgets) > 0))
+		t.limited += uint64(oneIf(r.MaxRunning > 0 || r.Rate.GetCount() > 0 || len(r.Budgets) > 0 || r.Each != nil))
 		t.open += uint64(oneIf(r.Open))
 	}
 	b.Loops(func(_ string, l *boardpb.Loop) bool {

@@ -26,8 +26,10 @@ func readGroups(b *state.Board, actor *boardpb.Actor, p state.Pattern, q *wirepb
 	}
 	r, found := limitsEach(b, p)
 	if !found {
-		return nil, refusal.BadField("pattern", fmt.Sprintf("the pattern %s has no limits for each group", p),
-			"give the pattern of a rule that has them; {queue-list} shows the rules")
+		refused := refusal.BadField("pattern", fmt.Sprintf("the pattern %s has no limits for each group", p),
+			"set some, or give the pattern of a rule that has them; {queue-list} shows the rules")
+		refused.Code = boardpb.Code_CODE_WRONG_STATE
+		return nil, refused
 	}
 	page, names := &wirepb.GroupsPage{}, []string{q.Group}
 	if q.Group == "" {

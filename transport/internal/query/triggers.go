@@ -18,7 +18,7 @@ import (
 // holdsUpNotices returns a warning or "". Some triggers post an item, called a notice, when a queue stalls. The warning says that
 // t is such a trigger, and that the limits of the queue rule r could keep workers from claiming its notices.
 func holdsUpNotices(b *state.Board, r state.RuleState, t *boardpb.Trigger) string {
-	limits := r.Paused || r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
+	limits := r.Paused || r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0 || r.Each != nil
 	if !limits || t.Event != boardpb.TriggerEvent_TRIGGER_EVENT_STALLED {
 		return ""
 	}

@@ -70,9 +70,9 @@ func summaryOfEach(op *boardpb.QueueSet, c ruleChange) string {
 func sharedLimitText(pattern string) string {
 	p, _ := state.ParsePattern(pattern) // the board has accepted it
 	switch {
-	case p.MayLimitEach():
+	case p.MayLimitEach() && strings.Contains(pattern, "*/"): // under a last star, each item would be a group
 		return ", as one limit for all; --each limits each group apart"
-	case strings.Contains(pattern+"/", "/*/"):
+	case strings.Contains("/"+pattern+"/", "/*/"):
 		return ", as one limit for all"
 	}
 	return ""

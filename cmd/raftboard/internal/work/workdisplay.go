@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"math"
 	"os"
 	"strings"
@@ -260,7 +261,7 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 		rule, cause := row.GetRule(), row.GetHoldsBack()
 		text := "waiting: " + cli.HeldBackText(cause, rule.GetPattern())
 		isStop[text] = rule.Stops()
-		for _, s := range rule.GetBudgets() {
+		for _, s := range slices.Concat(rule.GetBudgets(), rule.GetEach().GetBudgets()) {
 			if s.Unreported > 0 {
 				once(rule.Pattern+" "+s.Budget.Name, "warning: "+budgettext.Unreported(s)+", and the budget of "+rule.Pattern+" does not limit such jobs")
 			}
