@@ -208,7 +208,7 @@ func TestEveryOtherTestBelongsToATier(t *testing.T) {
 			}
 		case ".py":
 			collected := strings.HasPrefix(file, "client/python/tests/test_")
-			named := strings.Contains(code, "run_tests "+strings.TrimPrefix(file, "client/python/"))
+			named := strings.Contains(code, "run_tests "+strings.TrimPrefix(file, "client/python/")) || strings.Contains(code, "pytest -q "+d.Name())
 			if strings.Contains(readPage(t, file), "def test_") && !collected && !named {
 				t.Errorf("no tier runs the tests of %s: move them to client/python/tests/test_NAME.py", file)
 			}

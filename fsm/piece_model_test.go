@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/follow"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/transport/follow"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -364,7 +364,9 @@ func (w *pieceWalk) checkItem(r *runReader, l *boardpb.Lease) {
 		w.t.Fatalf("a reader of %s (children: %v) has of %s\n%.6v, want\n%.6v", r.key, r.children, l.Key, pieces, w.want[l.Key])
 	}
 	isWithdrawn := l.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE && !board.HandsOn(w.board(), l) && status.Unclaimable()
-	isQueued := func(s boardpb.ItemStatus) bool { return slices.Contains([]string{"ready", "blocked", "delayed"}, s.Word()) }
+	isQueued := func(s boardpb.ItemStatus) bool {
+		return slices.Contains([]string{"ready", "blocked", "delayed"}, s.Word())
+	}
 	isWokenChild := l.Key != r.key && isQueued(status) && isQueued(l.Status())
 	if status != l.Status() && !isWithdrawn && !isWokenChild {
 		w.t.Fatalf("a reader of %s thinks that %s is %v, and it is %v", r.key, l.Key, status, l.Status())

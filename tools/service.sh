@@ -36,8 +36,8 @@ test)
   mypy --strict --cache-dir "$cache/mypy-service" app.py reports.py scripted_model.py
   biome ci --error-on-warnings --colors=off --indent-style=space --line-width=140 ./*.ts ./*.js
   tsc
-  python -m pytest -q
-  node --test
+  python -m pytest -q test_service.py
+  node --test lookups.test.ts
   ;;
 customers)
   WORKERS_DIR=$work go -C "$root" test -vet=off -tags workers -count 1 -timeout 30m -v ./tools/e2e/workers -run TheServiceExample "${@:2}"

@@ -49,9 +49,10 @@ install_for_windows() {
 
 system=linux wine=$root/tools/wine.sh
 runner=(env)
+skipped=TheServiceExample # tools/service.sh runs it
 if [ "${1:-}" = windows ]; then
   shift
-  set -- -skip 'OneRunSurvives|Eras' "$@" # no part of those depends on the worker's system
+  skipped+='|OneRunSurvives|Eras' # no part of those depends on the worker's system
   system=windows
   runner=("$wine" env)
   windows_program "$work/windows"
@@ -70,4 +71,4 @@ go mod tidy
 
 cd "$root"
 export PATH=$work/bin:$PATH WORKERS_DIR=$work WORKERS_SYSTEM=$system
-"${runner[@]}" go test -vet=off -tags workers -count 1 -parallel 3 -timeout 40m ./tools/e2e/workers "$@"
+"${runner[@]}" go test -vet=off -tags workers -count 1 -parallel 3 -timeout 40m -skip "$skipped" ./tools/e2e/workers "$@"

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"raftboard/client"
 	wirepb "raftboard/transport/pb"
 )
@@ -47,10 +49,12 @@ func emitAndFollow(c jobCluster, jobs, readers, perSecond int) {
 	began := time.Now()
 	c.check(board.Work(ctx, client.WorkOptions{Pattern: "claims/*", Concurrency: jobs, UntilEmpty: true, MaxAttempts: 1},
 		func(ctx context.Context, lease *client.Lease) (done client.Done, err error) {
-			start, pause := time.Now(), time.Second/time.Duration(perSecond)
+			pace := rate.NewLimiter(rate.Limit(perSecond), perSecond) // its burst lets a job catch up that was held back
+			pace.AllowN(time.Now(), perSecond)
 			for i := 0; i < pieces && err == nil; i++ {
-				time.Sleep(time.Until(start.Add(time.Duration(i) * pause)))
-				err = lease.Emit(ctx, strconv.AppendInt(nil, time.Now().UnixMicro(), 10))
+				if err = pace.Wait(ctx); err == nil {
+					err = lease.Emit(ctx, strconv.AppendInt(nil, time.Now().UnixMicro(), 10))
+				}
 			}
 			return done, err
 		}))

@@ -49,6 +49,8 @@ func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
 		e.message(v.Lost, nil)
 	}
 	e.textField(29, v.Covers)
+	e.numberField(30, v.ProgressPos)
+	e.numberField(31, v.ProgressRev)
 	e.u64(0)
 	return e.sum()
 }

@@ -255,6 +255,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"EachLimits":       1,
 	"OwnLimits":        1,
 	"BudgetName":       1,
+	"Hooked":           6,
 	"InputGaps":        7,
 	"LeaseScope":       1,
 	"StoredPiece":      1,

@@ -58,9 +58,6 @@ type run struct {
 }
 
 func TestTheServiceExampleServesItsCustomersThroughAKilledWorkerAndLeader(t *testing.T) {
-	if _, err := os.Stat(filepath.Join(os.Getenv("WORKERS_DIR"), "reports.py")); err != nil {
-		t.Skip("run it with tools/service.sh customers")
-	}
 	customers, err := strconv.Atoi(cmp.Or(os.Getenv("CUSTOMERS"), "1000"))
 	s := newService(t)
 	s.check(err)

@@ -3,9 +3,9 @@ package query
 import (
 	"raftboard/fsm/attempts"
 	"raftboard/fsm/board"
-	"raftboard/fsm/follow"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/transport/follow"
 	wirepb "raftboard/transport/pb"
 )
 

@@ -4,12 +4,13 @@ With pytest, import the fixture `board` or `async_board`, as in conftest.py:
 
     from raftboard.testing import board
 
-    def test_an_approved_report_is_published(board):
-        board.add_worker("reports", write_report)
-        key = board.post_to("reports", "Raft")
-        [question] = board.run_jobs()
-        board.answer(question, True)
-        assert board.result(key) == "published"
+A test that takes it can then go on like this:
+
+    board.add_worker("reports", write_report)
+    key = board.post_to("reports", "Raft")
+    [question] = board.run_jobs()
+    board.answer(question, True)
+    assert board.result(key) == "published"
 
 Without pytest, write `with private_board() as board:` or `async with private_board_async() as board:`.
 The node is the program that RAFTBOARD_BIN names, or else `raftboard` on the PATH.
