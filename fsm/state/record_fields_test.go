@@ -124,6 +124,7 @@ func laterDigestsCoverEveryField(t *testing.T) {
 	hashesEveryField(t, (*encoder).askedKeys)
 	hashesEveryField(t, (*encoder).expirySweep)
 	hashesEveryField(t, (*encoder).piece)
+	hashesEveryField(t, (*encoder).leaseScope)
 }
 
 func hashesEveryField[M proto.Message](t *testing.T, sum func(*encoder, string, M) Sum) {

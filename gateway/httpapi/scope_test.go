@@ -267,8 +267,8 @@ var postedReads = map[string][]string{
 }
 
 // writeRoutes is a constant: all other routes that are no GET.
-var writeRoutes = strings.Fields(`acceptItems acceptMessages addCounts addNamespace addTrigger answerItem appendItem archiveMessages beginExecution cancelItems closeBoard
-	closeLoop compactBoard completeClaim completePhase createBoard createInvitation createToken definePhases deleteBoard
+var writeRoutes = strings.Fields(`acceptItems acceptMessages addCounts addNamespace addTrigger answerItem appendItem archiveMessages beginExecution cancelItems checkScope closeBoard
+	closeLoop compactBoard completeClaim completePhase createBoard createInvitation createJobCredential createToken definePhases deleteBoard
 	deleteKey dropWatermark editItems emit endMember erase failClaim finishBatch forgetLanes forkBoard importWatermarks invalidateRecord
 	keepFailedFiles lockPaths lockPhase markRead notePresent openLoop pauseSchedule postDigest postItems postMessage purgeItems
 	putAttachment releaseClaim releaseItems releasePathLock removeTrigger renewBatch renewClaim renewLoop renewPathLock
