@@ -206,18 +206,111 @@ def test_a_full_board_leaves_a_gap_and_still_stores_the_result(board, run, confi
     assert texts(events[:-2]) == {}
 
 
-def test_a_piece_that_the_board_refuses_takes_no_other_along(board, run):
-    too_deep = []
-    for _ in range(300):
-        too_deep = [too_deep]
+@pytest.mark.parametrize("by_worker", [False, True])
+def test_a_piece_that_the_board_would_refuse_fails_its_own_call(board, run, by_worker):
+    deepest = '"[\\' * 99
+    for _ in range(64):
+        deepest = [deepest]
+    wide = [{"a": ["\0"]}] * 99
 
     def job(lease):
-        lease.step("draft", lambda: [lease.emit(value) for value in ("a", too_deep, "b")])
-        with pytest.raises(raftboard.Error):
-            lease.emit("next")
+        lease.emit(deepest)
+        for unfit in [deepest], {"a": {1: "one", "1": "the same name"}}, "\ud83d":
+            with pytest.raises(TypeError, match="emit takes a JSON value"):
+                lease.emit(unfit)
+        lease.emit(wide)
+        lease.complete()
 
+    if by_worker:
+        board.work("claims/*", job, until_empty=True, max_attempts=1)
+    else:
+        with board.claim(run) as lease:
+            job(lease)
+    assert [event.value for event in board.follow(run) if event.kind == "piece"] == [deepest, wide]
+
+
+def test_an_inner_step_that_outlives_a_failed_one_keeps_its_whole_text(board, run, options):
+    async def job(lease):
+        async def slow():
+            lease.emit("first half, ")
+            has_begun.set()
+            await has_failed.wait()
+            lease.emit("second half")
+
+        async def broken():
+            await has_begun.wait()
+            if lease.attempt == 1:
+                raise OSError
+
+        has_begun, has_failed = asyncio.Event(), asyncio.Event()
+        if lease.attempt > 1:
+            has_begun.set()
+        try:
+            await lease.step("outer", lambda: asyncio.gather(lease.step("slow", slow), lease.step("broken", broken)))
+        finally:
+            has_failed.set()
+
+    asyncio.run(raftboard.connect_async(**options).work("claims/*", job, until_empty=True, retry_after=0))
+    assert texts(board.follow(run)) == {"slow": "first half, second half"}
+
+
+@pytest.mark.parametrize("ending", ["cancels", "returns", "completes"])
+def test_a_step_that_loses_a_race_leaves_no_pieces(board, run, options, ending):
+    async def job(lease):
+        async def slow():
+            has_begun.set()
+            while True:
+                lease.emit("half ")
+                await asyncio.sleep(0)
+
+        async def quick():
+            await has_begun.wait()
+            return say(lease, "whole")
+
+        has_begun = asyncio.Event()
+        loser = asyncio.create_task(lease.step("slow", slow))
+        await lease.step("quick", quick)
+        if ending == "cancels":
+            loser.cancel()
+        if ending == "completes":
+            await lease.complete()
+
+    asyncio.run(raftboard.connect_async(**options).work("claims/*", job, until_empty=True, max_attempts=1))
+    assert texts(board.follow(run)) == {"quick": "whole"}
+
+
+def test_a_step_may_complete_its_item_and_a_loser_without_its_pieces_is_not_stored(board, run):
+    has_begun, may_end = threading.Event(), threading.Event()
+
+    def slow(lease):
+        lease.emit("half")
+        has_begun.set()
+        may_end.wait(60)
+
+    def last(lease):
+        lease.emit("whole")
+        with pytest.raises(raftboard.Error, match="too_large"):
+            lease.complete("x" * 2_000_000)
+
+    with board.claim(run) as lease, ThreadPoolExecutor() as pool:
+        loser = pool.submit(lease.step, "slow", slow, lease)
+        has_begun.wait(60)
+        lease.step("last", last, lease)
+        may_end.set()
+        loser.result()
+        assert [step.name for step in board.steps(run)] == ["last"]
+        lease.complete()
+    assert texts(board.follow(run)) == {"last": "whole"}
+
+
+def test_a_tool_that_ends_the_item_goes_behind_its_pieces(board, run, monkeypatch):
+    def job(lease):
+        lease.emit("all of it")
+        lease.board.call_tool("bb_finish", {"lease": lease.handle, "action": "complete", "content": "by the model"})
+
+    monkeypatch.setattr(_pieces, "TICK", 1e9)
     board.work("claims/*", job, until_empty=True, max_attempts=1)
-    assert texts(board.follow(run)) == {"draft": "ab"}
+    assert (texts(board.follow(run)), board.result(run)) == ({"": "all of it"}, "by the model")
 
 
 def test_a_worker_that_stops_stores_no_step_whose_pieces_are_in_doubt(board, run, relay, connect):

@@ -40,6 +40,8 @@ export async function inStep(lease: Lease, name: string, fn: (...args: never[]) 
   }
 }
 
+export const runningStepsOf = (lease: Lease): string[] => Array.from(runningSteps.get(lease) ?? [], ({ name }) => name);
+
 /** Whether the caller comes from the job of this attempt. All jobs of a batch run in the context of the first. */
 function comesFromJob(lease: Lease): boolean {
   const attempt = currentAttempt.getStore();

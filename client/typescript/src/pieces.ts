@@ -1,5 +1,5 @@
 // Sends what a job emits. The pieces of one attempt go in order, with one request at a time, so that a repeat cannot overtake another.
-import { stepOfPiece } from "./context.js";
+import { runningStepsOf, stepOfPiece } from "./context.js";
 import { failure, isTransient } from "./errors.js";
 import { describeLostGetters } from "./getters.js";
 import { Encoded, encode, encoding } from "./json.js";
@@ -8,6 +8,7 @@ import { excuse } from "./unawaited.js";
 
 const HOLD_MS = 25;
 const MAX_PIECE_BYTES = 64 << 10; // As boardpb.MaxPieceBytes.
+const MAX_PIECE_DEPTH = 64; // As state.MaxDepth.
 const MAX_PART_PIECES = 1024;
 /** Half of what the board takes in a part, so that a part also fits a request beside others. */
 const MAX_PART_BYTES = 256 << 10;
@@ -55,6 +56,7 @@ export class Pieces {
   /** The worker has given up on the cluster while pieces were on their way. */
   #outage: unknown;
   #closed = false;
+  #hasEmitted = false;
 
   constructor(
     private readonly lease: JobLease,
@@ -63,6 +65,7 @@ export class Pieces {
   ) {}
 
   emit(value: unknown): void {
+    this.#hasEmitted = true;
     // An attempt that has lost its item has no readers. An error would end the process if it came from a stream's callback.
     if (this.lease.loss || this.#outage) return;
     const step = this.#closed ? undefined : stepOfPiece(this.lease);
@@ -118,6 +121,8 @@ export class Pieces {
 
   /** Call it when the function of a step has returned, and store the step afterwards. It returns nothing if the job has never emitted. */
   endStep(step: string): Promise<void> | undefined {
+    // The step may lack pieces. If the attempt's ending is refused, the next attempt would skip the step, and readers never get them.
+    if (this.#closed && this.#hasEmitted) throw failure("no_lease", `the job has ended before its step ${step}`, "stop the work");
     this.#endText(step);
     return this.#count ? this.flush() : undefined;
   }
@@ -139,6 +144,7 @@ export class Pieces {
 
   /** Takes no more pieces, and sends those that it has. It returns nothing if the job has never emitted. */
   close(): Promise<void> | undefined {
+    for (const step of runningStepsOf(this.lease)) this.reset(step); // It has lost a race, and has no part in the result.
     for (const step of [...this.#halves.keys()]) this.#endText(step);
     this.#closed = true;
     return this.#count ? this.flush() : undefined;
@@ -197,6 +203,21 @@ function encodePiece(value: unknown): string {
   const lostGetters = describeLostGetters(value, "value");
   if (lostGetters) throw failure("bad_encoding", "nothing was emitted", lostGetters);
   const bytes = Buffer.byteLength(json);
-  if (bytes <= MAX_PIECE_BYTES) return json;
-  throw failure("too_large", `the piece has ${bytes} bytes as JSON, and the limit is ${MAX_PIECE_BYTES}`, "emit it in several pieces");
+  if (bytes > MAX_PIECE_BYTES) {
+    throw failure("too_large", `the piece has ${bytes} bytes as JSON, and the limit is ${MAX_PIECE_BYTES}`, "emit it in several pieces");
+  }
+  // The board would refuse it together with its neighbours, after this call has returned, and leave readers no gap.
+  if (depthOf(json) > MAX_PIECE_DEPTH) throw failure("bad_encoding", `the piece is nested deeper than ${MAX_PIECE_DEPTH}`, "flatten it");
+  return json;
+}
+
+function depthOf(json: string): number {
+  if (json.startsWith('"')) return 0;
+  let depth = 0;
+  let deepest = 0;
+  for (const [token] of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]/g)) {
+    if (token === "[" || token === "{") deepest = Math.max(deepest, ++depth);
+    else if (token === "]" || token === "}") depth--;
+  }
+  return deepest;
 }

@@ -164,6 +164,37 @@ describe("emit and follow", { concurrency: true, timeout: 120_000 }, () => {
     assert.equal(await board.result(KEY), 1);
   });
 
+  test("a piece that is nested too deeply fails its own call, and takes no other along", async () => {
+    const { board } = await freshBoard(node);
+    const screen = await followed(board);
+    const deepest = Array(64)
+      .fill(0)
+      .reduce((inner) => [inner], '"[\\'.repeat(99));
+    const wide = Array(99).fill({ a: ["\0"] });
+    await work(board, (job) => {
+      job.emit(deepest);
+      assert.throws(() => job.emit([deepest]), { code: "bad_encoding", message: /nested/ });
+      job.emit(wide);
+    });
+    await assertShows(board, screen, { "": JSON.stringify(deepest) + JSON.stringify(wide) });
+  });
+
+  test("a step that loses a race leaves no pieces, and is not stored without them", async (t) => {
+    const { board, options } = await freshBoard(node);
+    const screen = await followed(board);
+    const mayEnd = Promise.withResolvers<void>();
+    const relay = await startRelay(t, node, (route, nth) => {
+      if (route === "complete") mayEnd.resolve();
+      return route === "complete" && nth < 3 && "refuse";
+    });
+    await work(await connect({ ...options, url: relay.url }), (job) => {
+      const slow = job.step("slow", () => [job.emit("half"), mayEnd.promise][1]);
+      return Promise.race([slow, job.step("quick", async () => job.emit((await screen.shows("slow", "half")) && "whole"))]);
+    });
+    await assertShows(board, screen, { quick: "whole" });
+    assert.equal(relay.seen.steps, 1);
+  });
+
   test("a surrogate pair may be split between two pieces", async () => {
     const { board } = await freshBoard(node);
     const screen = await followed(board);

@@ -165,6 +165,8 @@ class AgentCalls(SearchCalls):
     async def _send_as_agent(self, request: Request, lease: ItemGrant | None = None) -> Object:
         """Send a request as the agent of the caller's job if that has one, and otherwise as the client's agent."""
         hold = acting_job(self) if lease is None else lease._held
+        if hold and hold.has_emitted and hold.session is self._session.root:
+            await self._run(hold.flush_pieces())  # A tool can end the item.
         if self._session is not self._session.root:
             return await self._send(replace(request, as_agent=True))
         if hold and hold.session is self._session and (agent := hold.agent):

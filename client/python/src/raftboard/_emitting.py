@@ -4,6 +4,9 @@ The step matters, because readers keep the pieces of a stored step, and drop all
 """
 
 import asyncio
+import json
+import re
+from itertools import accumulate
 
 from ._config import setting
 from ._errors import Error, LeaseLost
@@ -14,11 +17,16 @@ from ._records import encode
 from ._step_ledger import enclosing_calls
 
 EVENT_LOOP_PATIENCE = 1.0  # While `emit` waits for room, the loop's other tasks wait too.
+MAX_DEPTH = 64  # As state.MaxDepth.
+
+_TEXT = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"')
 
 
 def emit(hold: Hold, value: object) -> None:
     try:
         data = encode(value)
+        if len(data) <= MAX_PIECE_BYTES:
+            _check_structure(data)
     except (TypeError, ValueError, RecursionError) as error:
         raise TypeError(f"emit takes a JSON value: {error}") from error
     if len(data) > MAX_PIECE_BYTES:
@@ -27,10 +35,34 @@ def emit(hold: Hold, value: object) -> None:
     hold.check_may_end()
     if hold.ended:
         raise LeaseLost.make("no_lease", f"the attempt at {hold.name} has ended", "emit before the job ends")
-    # A task may outlive the failure of its step. Its pieces must not get among those of the step's next run.
-    if any(call.has_failed and hold.steps.owns(call) for call in enclosing_calls.get()):
+    outbox = hold.outbox  # That it exists tells a step which is cut off that it may lack pieces.
+    if not _is_cut_off(hold):
+        outbox.add(_step_of_caller(hold), data, _patience(hold), lambda: _is_cut_off(hold))
+
+
+def _check_structure(data: bytes) -> None:
+    """Refuse what the board would. Its refusal would come after this call has returned, and leave readers no gap."""
+    if data[:1] not in b"[{":
         return
-    hold.outbox.add(_step_of_caller(hold), data, _patience(hold))
+    brackets = re.findall(rb"[][{}]", _TEXT.sub(b"", data))
+    if max(accumulate(1 if bracket in b"[{" else -1 for bracket in brackets)) > MAX_DEPTH:
+        raise ValueError(f"it is nested deeper than {MAX_DEPTH} levels, so flatten it")
+    json.loads(data, object_pairs_hook=_check_names)
+
+
+def _check_names(members: list[tuple[str, object]]) -> None:
+    if len(dict(members)) < len(members):
+        raise ValueError('two keys of a dict become the same text, as 1 and "1" do, so rename one')
+
+
+def _is_cut_off(hold: Hold) -> bool:
+    """A task may outlive the failure of its step. Its pieces must not get among those of the step's next run.
+
+    Only the innermost step counts, because that may still be stored when one around it has failed.
+    """
+    calls = (call for call in reversed(enclosing_calls.get()) if hold.steps.owns(call))
+    innermost = next((call for call in calls if call.is_cut_off or not call.name.returned), None)
+    return innermost is not None and innermost.is_cut_off
 
 
 def _step_of_caller(hold: Hold) -> str:

@@ -253,6 +253,15 @@ class Hold:
         # A worker that gives an item back has told its job that the lease is lost, but the board still takes them.
         return not (self._is_closed or self.settled) and (self.given_up or self._may_live())
 
+    @property
+    def has_emitted(self) -> bool:
+        return self._outbox is not None
+
+    def reset_losers(self) -> None:
+        """Call this in the job once it has its result. Readers drop the pieces of the steps that have lost a race."""
+        for step in self.steps.cut_off_losers():
+            self.reset_pieces(step)
+
     def reset_pieces(self, step: str) -> None:
         if self._outbox:
             self._outbox.reset(step)

@@ -428,6 +428,8 @@ class AsyncLease(ItemGrant[Input], AsyncGrant):
         try:
             if how != "done":
                 await let_steps_finish([hold], self._run)
+            elif not may_serve_step(hold):
+                hold.reset_losers()
             result = Result.parse(await self._run(hold.finish(request, how)))
         finally:
             # let_steps_finish bars new steps. Undo that if the lease has not ended, so that the job can go on.

@@ -77,10 +77,12 @@ class Outbox:
         self._has_warned = False
         self._doubt: Unavailable | None = None  # The board may lack some pieces, and they cannot be sent again.
 
-    def add(self, step: str, data: bytes, patience: float) -> None:
+    def add(self, step: str, data: bytes, patience: float, is_cut_off: Callable[[], bool]) -> None:
         """If too much is unsent, wait for room, and raise after `patience` seconds."""
         with self._lock:
             has_room = self._lock.wait_for(lambda: self._bytes < MAX_UNSENT_BYTES, patience)
+            if is_cut_off():  # Another thread has just reset the step.
+                return
             refusal, self._refusal = self._refusal, None
             if error := refusal or self._doubt:
                 raise error

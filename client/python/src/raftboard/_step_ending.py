@@ -164,6 +164,7 @@ async def refuse_unawaited_at_end(holds: Sequence[Hold], run: Runner) -> None:
     """
     for hold in holds:
         refuse_unawaited(hold)
+        hold.reset_losers()
     if isinstance(run, BlockingRunner):
         return
     before = [hold.steps.entered for hold in holds]

@@ -54,7 +54,8 @@ class StepCall:
 
     name: StepName
     started: bool = False  # Its function has been called.
-    has_failed: bool = False  # Its function has raised, or its result was refused.
+    has_result: bool = False  # Its function has returned.
+    is_cut_off: bool = False  # Readers drop its pieces, because it has failed, or the job has ended without it.
     inside: tuple[str, ...] = ()  # The steps around it, the outermost first.
     is_jobs_own: bool = False  # The job's own thread or one of its tasks runs it, and no pool.
     orphan: asyncio.Task[Any] | None = None  # The task in which the call goes on after its caller was cancelled.
@@ -134,6 +135,18 @@ class StepLedger:
     def running(self) -> list[StepCall]:
         with self._lock:
             return [call for call in self._calls if call.started]
+
+    def note_result(self, call: StepCall) -> None:
+        with self._lock:
+            call.has_result = True
+
+    def cut_off_losers(self) -> list[str]:
+        """The job has its result, so a step whose function still runs has no part in it, unless it is the caller's."""
+        with self._lock:
+            losers = [call for call in self._calls if not (call.has_result or call in enclosing_calls.get())]
+            for call in losers:
+                call.is_cut_off = True
+        return [call.name.text for call in losers if call.started]
 
     def is_first_time(self, topic: object) -> bool:
         """Return True only the first time for each topic, so that a loop does not repeat a warning."""

@@ -163,13 +163,14 @@ class _Step:
             except BaseException as error:
                 is_refused = isinstance(error, Error) and not isinstance(error, Unavailable | LeaseLost)
                 if is_refused or not self.is_handed_in:  # Otherwise the step may be stored, and its pieces must stay.
-                    self.call.has_failed = True
+                    self.call.is_cut_off = True
                     self.hold.reset_pieces(self.name)
                 raise
 
     async def _run_and_store(self) -> Any:
         files = self.hold.workspace.files_of_result()
         given = await self._call_function()
+        self.hold.steps.note_result(self.call)
         try:
             data = encode(given)
         except (TypeError, ValueError, RecursionError) as error:
@@ -183,6 +184,8 @@ class _Step:
         # A later attempt would skip a stored step, and would then lack the files that the step has written.
         if self.hold.workspace.files_of_result() != files:
             self._warn("is not stored, because the job's files changed while it ran")
+            return value
+        if self.call.is_cut_off and self.hold.has_emitted:  # The same goes for its pieces.
             return value
         self.is_handed_in = True
         try:
