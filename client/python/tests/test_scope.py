@@ -151,6 +151,25 @@ def test_async_jobs_side_by_side_each_have_their_own_credential(owner, login):
         assert owner.result(f"claims/{group}/run") == [[f"findings/{group}/notes"], "for all"]
 
 
+def test_a_job_waits_locks_and_adopts_only_within_its_scope(owner, worker):
+    def job(lease):
+        for keys in "claims/rival/run", "claims/**", ["claims/acme/done", "claims/*/run"], "claims/acme-2/a", "claims/":
+            with pytest.raises(Forbidden):
+                lease.wait_for(f"beyond {keys}", keys, timeout=0, partial=True)
+        assert list(lease.wait_for("within", ["claims/acme/done", "claims/acme/d*"])) == ["claims/acme/done"]
+        with pytest.raises(Forbidden), lease.lock("draft"):
+            pass
+        with lease.board.adopt(lease.handle) as again:
+            with pytest.raises(Forbidden):
+                again.board.get("findings/rival/notes")
+            again.detach()
+
+    for key in "claims/rival/run", "claims/acme/done":
+        owner.post(key, None)
+    owner.work(JOBS, lambda lease: lease.key, until_empty=True)
+    run_one(worker, job)
+
+
 def test_an_empty_scope_is_the_group_of_the_item_alone(worker):
     def job(lease):
         assert lease.board.get(lease.key)

@@ -163,6 +163,7 @@ export class Attempt {
       lease,
       journal,
       pieces: this.#pieces,
+      checkReach: (keys) => (this.sessionOfJob instanceof JobSession ? this.sessionOfJob.checkWait(keys) : undefined),
       obstacle: () => this.#obstacleToWaiting(),
       warn: (message) => this.#steps.warnOnce(message),
       complain: (message) => this.#steps.complain(message),

@@ -1,4 +1,5 @@
 // The option scope of a worker: whatever a job does through job.board uses a credential that reaches only the keys of its group.
+import { matcher } from "./backlog.js";
 import { failure, hasCode } from "./errors.js";
 import type { JobLease } from "./lease.js";
 import { type Call, type Lane, Session } from "./session.js";
@@ -15,11 +16,25 @@ export function checkScope({ scope }: WorkOptions, isBatch: boolean): void {
   if (isBatch) throw new TypeError("a batch would mix the jobs of several groups in one function: use board.work with the option scope");
 }
 
+/** `keys` are the patterns that the token reaches. */
+type Credential = { token: string; keys: string[] };
+
+/** Whether the pattern matches every key that the other one does. */
+function covers(pattern: string, other: string): boolean {
+  const [ours, theirs] = [pattern.split("/"), other.split("/")];
+  for (const [index, segment] of theirs.entries()) {
+    const own = ours[index];
+    if (own === "**") return true;
+    if (own === undefined || segment === "**" || !segment || !matcher(own).test(segment)) return false;
+  }
+  return ours.length === theirs.length;
+}
+
 /** The session of one scoped job. It uses the worker's connections, and asks for the job's credential at its first call. */
 export class JobSession extends Session {
   /** The board keeps the idempotency keys of each job apart. */
   readonly #lanes: Lane[] = [];
-  #token: Promise<string> | undefined;
+  #credential: Promise<Credential> | undefined;
 
   /** `onToken` gets the credential before it is used. */
   constructor(
@@ -33,8 +48,8 @@ export class JobSession extends Session {
   override async send(method: string, path: string, call: Call = {}): Promise<Answer> {
     const { session, grant } = this.lease;
     call.signal?.throwIfAborted();
-    this.#token ??= this.#askForToken();
-    const job = { token: await this.#token, lanes: this.#lanes };
+    this.#credential ??= this.#askForCredential();
+    const job = { token: (await this.#credential).token, lanes: this.#lanes };
     return session.send(method, path, { ...call, job }).catch((error) => {
       // Callers know this code from a job without a scope.
       const hasEnded = hasCode(error, "unauthenticated") && error.details.field === "lease";
@@ -42,13 +57,23 @@ export class JobSession extends Session {
     });
   }
 
-  async #askForToken(): Promise<string> {
+  /** A wait goes under the worker's token, because the job's would end before a lost answer is asked for again. */
+  async checkWait(awaited: string[]): Promise<void> {
+    this.#credential ??= this.#askForCredential();
+    const { keys } = await this.#credential;
+    const beyond = awaited.find((key) => !keys.some((pattern) => covers(pattern, key)));
+    if (beyond === undefined) return;
+    const message = `the job of ${this.lease.grant.key} cannot wait for ${beyond}, which lies beyond its scope`;
+    throw failure("forbidden", message, `wait within ${keys.join(", ")}, or widen the scope`);
+  }
+
+  async #askForCredential(): Promise<Credential> {
     try {
-      const { token } = await this.lease.send("POST", "credential", { body: this.scope });
+      const { token, keys } = await this.lease.send("POST", "credential", { body: this.scope });
       this.onToken(token);
-      return token;
+      return { token, keys };
     } catch (error) {
-      this.#token = undefined; // The next call asks again.
+      this.#credential = undefined; // The next call asks again.
       throw error;
     }
   }

@@ -27,6 +27,8 @@ export interface WaitHost {
   lease: Lease;
   journal?: Journal;
   pieces?: Pieces;
+  /** Throws if the job's scope does not reach these items. It returns nothing for a job without a scope. */
+  checkReach?(keys: string[]): Promise<void> | undefined;
   /** Says why the job must not wait now, and what to change. */
   obstacle(): Promise<string | undefined>;
   warn(message: string): void;
@@ -223,7 +225,7 @@ export class Waits {
     const { lease, journal } = this.host;
     if (lease.loss) throw lease.loss;
     lease.job.signal.throwIfAborted();
-    await Promise.all([this.#sendLog(), this.host.pieces?.flush()]);
+    await Promise.all([this.#sendLog(), this.host.pieces?.flush(), body.keys && this.host.checkReach?.(body.keys)]);
     const send = (totals?: Answer) => lease.send("POST", "wait", { body: { ...body, ...totals } });
     const answer = await (journal?.withUnsentTotals(send) ?? send()).catch(async (error) => {
       if (!hasCode(error, "wrong_state") || error.details.field !== "wait_failed") throw error;

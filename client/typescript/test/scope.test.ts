@@ -107,6 +107,18 @@ describe("scoped jobs", { timeout: 120_000 }, () => {
     );
   });
 
+  test("a wait gets no result from beyond the scope", async () => {
+    const { operator, worker } = await securedBoard();
+    for (const group of ["acme", "bolt"]) await operator.post(`jobs/${group}/done`, 1);
+    await operator.work(PATTERN, (job) => job.key, { untilEmpty: true });
+    const beyond = ["jobs/bolt/done", "jobs/**", ["jobs/acme/done", "jobs/*/done"], "jobs/acme-2/done"];
+    await operator.postAll([...beyond, ["jobs/acme/done", "jobs/acme/d*"]].map((value, i) => ({ key: `jobs/acme/${i}`, value })));
+    const job = async ({ board, input }: Job<string>) => Object.values(await board.waitFor("it", input, { timeoutMs: 0, partial: true }));
+    await assert.rejects(worker.work(PATTERN, job, SCOPED), { code: "stuck" });
+    for (const i of beyond.keys()) await assert.rejects(operator.result(`jobs/acme/${i}`), /beyond its scope/);
+    assert.deepEqual(await operator.result(`jobs/acme/${beyond.length}`), ["jobs/acme/done"]);
+  });
+
   test("the everyday calls and tools work within the scope", async () => {
     const { operator, worker } = await securedBoard();
     await operator.addNamespace("drafts/**", "shared");

@@ -27,6 +27,7 @@ from ._job_context import Job, may_serve_node, may_serve_step, place_in, place_o
 from ._locks import AsyncLock, ItemLockClaim, Paths, hold_lock
 from ._records import Attempt, InputGaps, Need, Object, Result, Retried, gaps_in, given
 from ._request import Request, get, post
+from ._scope import refuse_lock
 from ._step_ending import let_steps_finish, needing_await, refuse_unawaited
 from ._steps import Args, run_step
 from ._transfer import Progress
@@ -408,6 +409,7 @@ class AsyncLease(ItemGrant[Input], AsyncGrant):
 
     def lock(self, paths: Paths, *, wait: float | None = None) -> AsyncBlock[AsyncLock]:
         """Lock paths for this item, as `board.lock` does. The lock ends with the lease at the latest."""
+        refuse_lock(self._held)
         return hold_lock(ItemLockClaim(self._held.session, paths, self.handle, self._held), wait, self._run)
 
     async def detach(self) -> str:

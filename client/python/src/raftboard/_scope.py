@@ -5,6 +5,7 @@ late costs, stay under the worker's token.
 """
 
 import asyncio
+import re
 import threading
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -12,8 +13,8 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
 
-from ._errors import Error, LeaseLost, NotDone, UnknownOutcome
-from ._holding import Hold
+from ._errors import Error, Forbidden, LeaseLost, NotDone, UnknownOutcome
+from ._holding import Hold, send_patiently
 from ._records import Object, encode
 from ._request import Request, post
 from ._session import Session, is_unknown_to_node
@@ -43,6 +44,8 @@ async def check_scope(session: Session, scope: Object) -> None:
 
 def session_for(hold: Hold, session: Session) -> Session:
     """Return the session through which the job of a lease makes its own calls."""
+    if isinstance(hold.session, JobSession):  # A scoped job has adopted this lease through its `lease.board`.
+        hold = hold.session._hold
     if hold.scope is None:
         return session
     # A forked child has another session of the worker, and so gets another one for the job.
@@ -56,6 +59,7 @@ class JobSession(Session):
         vars(self).update(vars(worker))
         self._worker, self._hold = worker, hold
         self._job_token = ""
+        self._keys: list[str] = []  # The patterns that the token reaches.
         self._asking = asyncio.Lock()
         self._free_lanes = []  # The board keeps a job's idempotency keys apart from those of its worker.
         self.phases_read = {}
@@ -80,23 +84,55 @@ class JobSession(Session):
             request = replace(request, as_agent=False)
         return await super().send(request)
 
-    async def _ask_for_token(self) -> None:
+    async def _ask_for_token(self, *, is_patient: bool = False) -> None:
         async with self._asking:
             if self._job_token:
                 return
             hold = self._hold
             request = post(f"claims/{hold.grant['lease']}/credential", **(hold.scope or {}))
             try:
-                self._job_token = (await self._worker.send(request))["token"]
+                sending = send_patiently(hold, hold.final_loss, request) if is_patient else self._worker.send(request)
+                credential = await sending
             except UnknownOutcome as error:  # The caller's own request has not been sent.
                 message = f"the job of {hold.name} got no credential: {error.message}"
                 raise NotDone.make("unavailable", message, "nothing was done: check that the cluster is up") from None
+            self._job_token, self._keys = credential["token"], credential["keys"]
+
+    async def check_wait(self, keys: Sequence[str]) -> None:
+        """A wait goes under the worker's token, because the job's would end before a lost answer is asked for again."""
+        await self._ask_for_token(is_patient=True)  # A wait outlasts an outage.
+        for key in keys:
+            if not any(_covers(pattern, key) for pattern in self._keys):
+                message = f"the job of {self._hold.name} cannot wait for {key}, which lies beyond its scope"
+                raise Forbidden.make("forbidden", message, f"wait within {', '.join(self._keys)}, or widen the scope")
 
     def refusal(self, problem: Object, request: Request) -> Error:
         if (problem["code"], problem.get("field")) != ("unauthenticated", "lease"):
             return super().refusal(problem, request)
         message = f"the attempt at {self._hold.name} has ended, and so has the credential of its job"
         return self._hold.final_loss() or LeaseLost.make("no_lease", message, "stop the work")
+
+
+def _covers(pattern: str, other: str) -> bool:
+    """Whether the pattern matches every key that the other one does."""
+    for ours, theirs in zip(pattern.split("/"), other.split("/"), strict=False):
+        if ours == "**":
+            return True
+        if theirs in ("**", "") or not re.fullmatch(re.escape(ours).replace(r"\*", ".*"), theirs):
+            return False
+    return pattern.count("/") == other.count("/")
+
+
+async def check_wait(hold: Hold, keys: Sequence[str]) -> None:
+    """Keep a scoped job from getting other groups' results as the answer of a wait."""
+    if keys and hold.scope is not None and isinstance(session := session_for(hold, hold.session), JobSession):
+        await session.check_wait(keys)
+
+
+def refuse_lock(hold: Hold) -> None:
+    if hold.scope is not None:
+        hint = "keep what its group shares in the keys of its scope"
+        raise Forbidden.make("forbidden", "a job with a scope gets no locks", hint)
 
 
 # Tools of the outer client

@@ -7,7 +7,7 @@ An error that is added to `hold.unfit_values` parks the item, because every atte
 
 import asyncio
 import math
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import timedelta
 from functools import wraps
@@ -23,6 +23,7 @@ from ._job_context import may_serve_step, place_of_caller, steps_it_may_serve
 from ._patterns import queue_pattern
 from ._records import Object, Result, encode, millis
 from ._request import Request, get, post
+from ._scope import check_wait
 from ._wait_records import Awaited, Keys, Wait, WaitFailed, WaitResults, keys_in
 
 P = ParamSpec("P")
@@ -156,7 +157,7 @@ async def run_wait(
             partial=bool(partial) or None,
             any=bool(first) or None,
         )
-        answer = await _ask(hold, run, name, request)
+        answer = await _ask(hold, run, name, request, keys)
     hold.gate.answered.append(name)
     is_list = isinstance(given, Iterable | Posted) and not isinstance(given, str)
     results = WaitResults._of(keys, answer["items"], is_bare_key=not is_list and "*" not in keys[0])
@@ -241,14 +242,14 @@ def _may_be_inside(step: str) -> str:
     return f"may be inside the step {step!r}, for which it would wait for ever: wait in the job's own thread or task"
 
 
-async def _ask(hold: Hold, run: Runner, name: str, request: Request) -> Object:
+async def _ask(hold: Hold, run: Runner, name: str, request: Request, keys: Sequence[str] = ()) -> Object:
     await run.let_others_run()  # Steps and waits that begin together must see each other.
-    answer = await run(_ask_in_turn(hold, name, request, is_in_doubt=may_serve_step(hold)))
+    answer = await run(_ask_in_turn(hold, name, request, keys, is_in_doubt=may_serve_step(hold)))
     hold.gate.raise_if_suspended()
     return answer
 
 
-async def _ask_in_turn(hold: Hold, name: str, request: Request, *, is_in_doubt: bool) -> Object:
+async def _ask_in_turn(hold: Hold, name: str, request: Request, keys: Sequence[str], *, is_in_doubt: bool) -> Object:
     """Send a wait to the board, and return the answer. This runs on the engine, the client's background thread.
 
     An attempt's waits go one at a time. All pages of this answer are read before the next wait can give the lease back.
@@ -258,6 +259,7 @@ async def _ask_in_turn(hold: Hold, name: str, request: Request, *, is_in_doubt: 
             return {}
         try:
             with hold.gate.shut():
+                await check_wait(hold, keys)
                 await _prepare(hold, name, is_in_doubt=is_in_doubt)
                 answer = await _send(hold, request)
                 if answer.get("suspended"):
