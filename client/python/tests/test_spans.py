@@ -190,3 +190,12 @@ def test_a_command_of_a_worker_passes_its_traceparent_on(board, options, python_
     subprocess.run([sys.executable, "-c", script], env=environment, check=True)
     with board.claim("claims/b") as lease:
         assert lease.json["traceparent"] == PARENT
+
+
+@pytest.mark.parametrize("state", ["Not a list", "a=é"])
+def test_a_stray_tracestate_keeps_no_post_from_working(board, options, python_environment, state):
+    script = f"import raftboard\nraftboard.connect(**{options}).post('claims/b', 1)"
+    environment = python_environment | {"TRACEPARENT": PARENT, "TRACESTATE": state, "RAFTBOARD_KEY": "claims/a"}
+    subprocess.run([sys.executable, "-c", script], env=environment, check=True)
+    with board.claim("claims/b") as lease:
+        assert (lease.json["traceparent"], lease.json.get("tracestate")) == (PARENT, None)

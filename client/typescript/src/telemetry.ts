@@ -4,6 +4,7 @@
 const REGISTRY = Symbol.for("opentelemetry.js.api.1");
 const SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
 const TRACEPARENT = /^00-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})$/;
+const STATE_MEMBER = /^[a-z\d][a-z\d_*/@-]*=[ -+\--<>-~]+$/;
 const STATUS_ERROR = 2;
 
 export const SpanKind = { internal: 0, producer: 3, consumer: 4 } as const;
@@ -39,6 +40,12 @@ export const activeContext = (): Context | undefined => registry()?.context?.act
 
 export const isTraceparent = (text = ""): boolean => TRACEPARENT.test(text);
 
+/** Leaves out what the board would refuse, so that a tracer or a variable cannot fail a post. */
+export function wellFormedState(state = ""): string | undefined {
+  const members = state.split(",").map((member) => member.trim());
+  return members.filter((member) => STATE_MEMBER.test(member)).join() || undefined;
+}
+
 export function inContext<T>(context: Context | undefined, fn: () => T): T {
   const manager = registry()?.context;
   return context && manager ? manager.with(context, fn) : fn();
@@ -50,7 +57,7 @@ export function traceIn(context: Context | undefined): Trace | undefined {
   if (!span) return undefined;
   const { traceId, spanId, traceFlags, traceState } = span.spanContext();
   const traceparent = `00-${traceId}-${spanId}-${traceFlags.toString(16).padStart(2, "0")}`.toLowerCase();
-  return isTraceparent(traceparent) ? { traceparent, tracestate: traceState?.serialize() } : undefined;
+  return isTraceparent(traceparent) ? { traceparent, tracestate: wellFormedState(traceState?.serialize()) } : undefined;
 }
 
 /** A context whose span lies in another process. It has nothing of the context in which the worker was started. */

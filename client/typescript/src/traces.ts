@@ -10,6 +10,7 @@ import {
   SpanKind,
   type Trace,
   traceIn,
+  wellFormedState,
 } from "./telemetry.js";
 import type { Answer } from "./types.js";
 
@@ -70,7 +71,7 @@ export class RunTrace {
 /** The context that `raftboard work` has given this process. */
 export function inheritedTrace(): Trace | undefined {
   const { TRACEPARENT: traceparent, TRACESTATE: tracestate } = process.env;
-  return isTraceparent(traceparent) ? { traceparent, tracestate } : undefined;
+  return isTraceparent(traceparent) ? { traceparent, tracestate: wellFormedState(tracestate) } : undefined;
 }
 
 /** The trace of a caller that is no job of a worker in this process. */

@@ -145,6 +145,19 @@ describe("traces", { concurrency: true, timeout: 120_000 }, () => {
     assert.deepEqual(spansOf("3".repeat(32)), []);
   });
 
+  test("a malformed state keeps no post from working", async (t) => {
+    const { board, env } = await freshBoard(node);
+    const ids = { traceId: "1".repeat(32), spanId: "2".repeat(16), traceFlags: 1 };
+    const traceState = { serialize: () => "Upper=1,acme=a,other=€" } as never;
+    await context.with(trace.setSpanContext(ROOT_CONTEXT, { ...ids, traceState }), () => board.post("claims/a", 1));
+    const stray = { RAFTBOARD_BATCH_ITEM: "claims/a", TRACEPARENT: REMOTE.traceparent, TRACESTATE: "not a list" };
+    const code = `await board.post("claims/b", 1)`;
+    assert.deepEqual(await startProgram(t, { ...stray, ...env }, code).exit, [0, null]);
+    const traces = await tracesOn(board);
+    assert.deepEqual(traces["claims/a"], { traceparent: REMOTE.traceparent, tracestate: "acme=a" });
+    assert.deepEqual(traces["claims/b"], { traceparent: REMOTE.traceparent, tracestate: undefined });
+  });
+
   test("without OpenTelemetry a job passes its item's context on, and other posts have none", async (t) => {
     const { board, env } = await freshBoard(node);
     await board.request("POST", "items", { body: { key: "claims/a", value: 1 }, headers: REMOTE });

@@ -19,6 +19,7 @@ from ._records import Object
 from ._variables import Variable
 
 _PARENT = re.compile(r"00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}")
+_STATE_MEMBER = re.compile(r"[a-z0-9][a-z0-9_*/@-]*=[ -+\--<>-~]+")
 _NO_SPAN = nullcontext()
 
 
@@ -47,7 +48,8 @@ def inherited_context() -> TraceContext:
     parent = os.environ.get("TRACEPARENT", "")
     if not (setting(None, "KEY") and _PARENT.fullmatch(parent)):
         return NO_CONTEXT
-    return TraceContext(parent, os.environ.get("TRACESTATE", ""))
+    members = map(str.strip, os.environ.get("TRACESTATE", "").split(","))
+    return TraceContext(parent, ",".join(filter(_STATE_MEMBER.fullmatch, members)))  # Any other would fail the post.
 
 
 def _api() -> Any:
