@@ -199,7 +199,7 @@ export async function allRows(board: Board, path: string, member: string, query:
 export async function items(board: Board, pattern: string, ...statuses: string[]): Promise<Answer[]> {
   const read = (status: string) => {
     const selector = ["held", "parked"].includes(status) ? { state: status } : { status };
-    return allRows(board, "claims", "claims", { pattern, ...selector });
+    return allRows(board, "claims", "claims", { pattern: pattern.replace(/\/$/, "/**"), ...selector });
   };
   return (await Promise.all(statuses.map(read))).flat();
 }

@@ -37,6 +37,18 @@ describe("a private board", { timeout: 120_000 }, () => {
     assert.equal(await board.postAndWait("squares", 5), 25);
   });
 
+  test("a pattern means what it does to work, and the bare name of a queue is refused with its fix", async () => {
+    await using board = await quietBoard();
+    board.addWorker("naps/", (job) => job.sleep("a day", DAY_MS));
+    const key = await board.postTo("naps", 1);
+    await board.runJobs();
+    assert.deepEqual(await board.wake("naps/"), [key]);
+    assert.equal(await board.result(key), null);
+    board.addWorker("reports", () => "done");
+    await board.postTo("reports", 1);
+    await assert.rejects(board.runJobs(), /the keys below it are reports\/\*\*/);
+  });
+
   test("wake lets a wait time out, and leaves other jobs alone", async () => {
     await using board = await quietBoard();
     board.addWorker(
