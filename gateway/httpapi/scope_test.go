@@ -84,6 +84,7 @@ func answersToRed(t *testing.T, level uint32, busy bool) map[string]string {
 		if level == 0 && busy {
 			boss.call(200, "POST /queues", `{"pattern":"claims/*/**","each":true,"group":"green","max_running":1}`)
 		}
+		sleepToNext(time.Second) // the busy board has had one more request
 		fillForTwoTeams(boss, red, busy)
 		held := red.call(200, "GET /claims?pattern=claims/red/mine", "")
 		names := strings.NewReplacer("LEASE", held.text("claims.0.lease"), "LOOP", held.text("claims.0.loop"))
