@@ -27,7 +27,7 @@ func allKnown(c *boardpb.Command) bool {
 	if !ok || c.WithReport != nil || c.Trace != nil {
 		return false
 	}
-	return known(c) && known(c.Actor) && known(c.Hooked)
+	return known(c) && known(c.Actor) && known(c.Actor.GetJob()) && known(c.Hooked)
 }
 
 // writeKnown is allKnown for the messages within a set or an append.

@@ -36,9 +36,8 @@ type board struct {
 	traces  *traceIndex // nil unless something was erased lately
 	sum     Sum         // of all of these
 	counted Sum         // of the head, as it is in the state's sum
-	isStale bool
-	surplus int // the sum of surplusOfLease
-	share       // as it is in the state's total
+	surplus int         // the sum of surplusOfLease
+	share               // as it is in the state's total
 
 	leaseTotals  leaseTotals
 	loading      loadProgress
@@ -114,7 +113,8 @@ type board struct {
 
 	taken           []*boardpb.Lease // ready items that have left the queues for earlier steps of the open Txn
 	retentionPutOff bool             // see PutOffRetention
-	claimedLast     *section         // where Prefetch expects the next claims
+	isStale         bool
+	claimedLast     *section // where Prefetch expects the next claims
 }
 
 // head holds the numbers of a board. A Txn works on a copy.
@@ -160,6 +160,7 @@ func newBoard(s *State, name string) *board {
 		head:    head{nextQueuePos: 1, oldestAudit: 1, nextAudit: 1, files: newFileHead()},
 		idem:    newIdemOrder(),
 		authors: newAuthors(),
+		logs:    logIndex{lost: new(lostIndex)},
 		keys:    &keyDirectory{all: map[string]*keyRecords{}, meter: s.meter},
 	}
 	for i, t := range tables {

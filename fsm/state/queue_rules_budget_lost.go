@@ -160,7 +160,7 @@ func (x *Txn) shortfall(v *boardpb.AttemptLog, c *boardpb.BudgetCharge) float64 
 // ReplaceEstimates runs when the report o has been stored. It takes back what the budgets have charged for lack of that report,
 // both for the attempt that reports and for the other attempts of its batch.
 func (x *Txn) ReplaceEstimates(o *boardpb.AttemptReport) {
-	index := &x.b.logs.lost
+	index := x.b.logs.lost
 	if index.byAge.Len() == 0 {
 		return
 	}

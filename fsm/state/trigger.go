@@ -18,13 +18,16 @@ var triggerTable = new(plainTable[*boardpb.Trigger]) // constant: the table, ind
 
 const lastTriggerEvent = onSchedule
 
+// triggerNames has the names of triggers, by their event and pattern. No schedule is in it.
+type triggerNames [lastTriggerEvent + 1]patternMap[*[]string]
+
 // triggerIndex is what a board derives from its triggers.
 type triggerIndex struct {
-	count      int                                         // all triggers, with the schedules
-	schedules  int                                         // how many of them are schedules
-	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern; no schedule is in it
-	catchingUp string                                      // the lowest name of a trigger that has CatchingUp set, or ""
-	stalls     []*stallWatch                               // one for each trigger on stalls, by name
+	count      int           // all triggers, with the schedules
+	schedules  int           // how many of them are schedules
+	byEvent    *triggerNames // nil unless an event can fire a trigger, which keeps most boards small
+	catchingUp string        // the lowest name of a trigger that has CatchingUp set, or ""
+	stalls     []*stallWatch // one for each trigger on stalls, by name
 
 	// awaited lists the triggers that an item with --after may wait for. The index is rebuilt only when a trigger is added, is
 	// removed, or begins or ends catching up. So these records may be stale in fields such as their counts and depths.
@@ -50,6 +53,9 @@ func (b *board) indexTriggers(recounting bool) {
 		}
 		if !isSoundTrigger(t) { // only a forged file has such a trigger, and a later check refuses it
 			return true
+		}
+		if index.byEvent == nil {
+			index.byEvent = new(triggerNames)
 		}
 		p, _ := ParsePattern(t.On)
 		if names := index.byEvent[t.Event].get(p); names != nil {
@@ -157,6 +163,9 @@ func (x *Txn) CatchingUp() *boardpb.Trigger { return x.Trigger(x.b.triggers.catc
 
 // TriggersOn lists the triggers that an event on a key matches, by name. What this Txn staged does not show.
 func (x *Txn) TriggersOn(event boardpb.TriggerEvent, key string) (found []*boardpb.Trigger) {
+	if x.b.triggers.byEvent == nil {
+		return nil
+	}
 	x.b.triggers.byEvent[event].matching(key, func(names *[]string) {
 		for _, name := range *names {
 			t, _ := triggerTable.on(x.b).get(name)

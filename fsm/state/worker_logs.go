@@ -45,7 +45,7 @@ type logIndex struct {
 	memory   int       // the price of the logs in byAge, in bytes; unlisted and lost count their own
 	byAge    stringMap // the id of each log, in the order of dropping: those that have ended by WallMs, and then the others
 	unlisted unlistedIndex
-	lost     lostIndex
+	lost     *lostIndex // apart, or a board would need the next size class of the allocator
 }
 
 // follow adds a log, or with sign -1 takes it out. The logs of running attempts are dropped last, because the oldest of
@@ -81,7 +81,7 @@ func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
 }
 
 func (b *board) indexLogs() {
-	b.logs = logIndex{}
+	b.logs = logIndex{lost: new(lostIndex)}
 	logTable.on(b).scan(func(_ string, r *Record[*boardpb.AttemptLog]) bool {
 		b.logs.follow(r.newest(), +1)
 		return true
