@@ -115,7 +115,11 @@ func narrowTrigger(scope *state.KeyScope, row *wirepb.TriggerRow) {
 // mayReadLog tells whether the output and progress in a log are only about items of the scope. owner is who ran the attempt.
 func mayReadLog(b *state.Board, actor *boardpb.Actor, owner string, log *boardpb.AttemptLog) bool {
 	scope := b.Scope()
-	if scope == nil || owner == state.Principal(actor) {
+	isOwn := owner == state.Principal(actor)
+	if job := actor.GetJob(); job != nil { // it shares its name with the jobs of all groups
+		isOwn = log.GetKey() == job.Key && log.GetGeneration() == job.Generation
+	}
+	if scope == nil || isOwn {
 		return true
 	}
 	// A log from before feature level 7 does not say what it covers, so it may be about any item that its worker takes.
