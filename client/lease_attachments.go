@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,7 @@ import (
 func (l *Lease) HasAttachments() bool { return l.claimed.GetHasAttachments() }
 
 // Download writes the item's files to dir, and those of its prerequisites' results to dir/needs/KEY, as [Board.DownloadAll]
-// does. Without files it does nothing. If the credential does not reach some of them, it fetches the others and returns ErrForbidden
+// does. Without files it does nothing. If the credential or the job's scope lacks some of them, it fetches the others and returns ErrForbidden
 // with the field "withheld". Under [Board.Work], a content that several items have is downloaded once, and copied from a cache.
 //
 // Return its error from a work function, or pass it to [Lease.Finish]. If the store, the cluster or a full disk is
@@ -47,6 +48,10 @@ func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) 
 			var files []*boardpb.Attachment
 			var rows []*wirepb.AttachmentsRow // rows[i] is the row that lists files[i]
 			for _, row := range page.GetRows() {
+				if refused := l.checkFilesInScope(row); refused != nil {
+					withheld = cmp.Or(withheld, refused)
+					continue
+				}
 				if row.Withheld && withheld == nil {
 					refused := refuseFile(boardpb.Code_CODE_FORBIDDEN, "use a credential that may read that result",
 						"%s needs the files of %s, which this credential does not reach", l.Key(), row.Prerequisite)

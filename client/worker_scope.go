@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"raftboard/client/keynames"
 	"raftboard/client/profile"
 	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
 )
 
 // A worker with WorkOptions.Scope gives each job a credential that ends with its lease. The job's board is a client of its own,
@@ -83,6 +86,24 @@ func (l *Lease) Token(ctx context.Context) (string, error) {
 	}
 	l.loop.c.jobs.keepSecret(l.Context(), access.token)
 	return access.token, nil
+}
+
+// checkFilesInScope refuses the files of a prerequisite's result that is beyond the job's scope. The worker fetches files under its
+// own credential, so the board cannot withhold them.
+func (l *Lease) checkFilesInScope(row *wirepb.AttachmentsRow) error {
+	if !l.isScoped() || row.Prerequisite == "" {
+		return nil
+	}
+	opts := &l.loop.worker.opts
+	keys := (&boardpb.ScopeLease{Key: l.Key(), Pattern: opts.Pattern, Scope: opts.Scope}).Keys()
+	result, _, _ := strings.Cut(row.Ref, "@")
+	if slices.ContainsFunc(keys, func(pattern string) bool { return keynames.Match(pattern, result) }) {
+		return nil
+	}
+	refused := refuseFile(boardpb.Code_CODE_FORBIDDEN, "add "+result+" to the worker's scope, if the job may read it",
+		"%s needs the files of %s, which its scope does not reach", l.Key(), row.Prerequisite)
+	refused.Result.Field = "withheld"
+	return refused
 }
 
 // scopedJobs is what a client knows of its workers that have a scope.
