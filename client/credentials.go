@@ -65,6 +65,9 @@ func (c *Client) Credentials(ctx context.Context) (all []*boardpb.Credential, tM
 // OwnCredential is the record of the credential that the nodes know this client by: what it reaches, and its
 // end, which is compared with board time. It is nil for a node's certificate, and where none are checked.
 func (c *Client) OwnCredential(ctx context.Context, you *boardpb.Actor) (own *boardpb.Credential, tMs int64, err error) {
+	if job := you.GetJob(); job != nil { // it has no record of its own, and ends with a lease
+		return &boardpb.Credential{Principal: you.Principal, Roles: you.Roles, Boards: []string{job.Board}, Keys: job.Keys}, 0, nil
+	}
 	if you.GetCredential() == "" {
 		return nil, 0, nil
 	}

@@ -100,12 +100,13 @@ func checkPause(ms int64) *boardpb.Result {
 
 // postpone gives an item back for later or for another worker, without using an attempt.
 func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Result {
-	ms := max(o.RetryAfterMs, o.PauseWorkerMs)
+	itemMs, workerMs := delaysOf(x, o)
+	ms := max(itemMs, workerMs)
 	reason := leaseinfo.RetryAfter + span(ms)
 	// If the loop (the session) belongs to a worker, that worker rests, and the item need not wait out the pause itself.
-	if o.PauseWorkerMs > 0 && attempts.Rest(x, x.Loop(l.Loop), o.PauseWorkerMs) {
-		ms = o.RetryAfterMs
-		reason = leaseinfo.WorkerRests + span(o.PauseWorkerMs)
+	if workerMs > 0 && attempts.Rest(x, x.Loop(l.Loop), workerMs) {
+		ms = itemMs
+		reason = leaseinfo.WorkerRests + span(workerMs)
 	}
 	if l.Attempts > 0 {
 		l = refunded(x, l)
@@ -127,7 +128,7 @@ func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Resul
 		x.PutLease(next)
 	}
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, next, next.Previous[0])
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, RetryAfterMs: o.RetryAfterMs}
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, RetryAfterMs: itemMs}
 }
 
 // withoutPostponement makes room in a full list of attempts. It drops the oldest release that has no partial work, and

@@ -36,9 +36,8 @@ func jobMaySend(job *boardpb.JobRights, operation any) (isListed, isOwn bool) {
 		return true, true
 	case *boardpb.Complete:
 		return o.Next == nil, own(o.Key, o.Generation)
-	case *boardpb.Release: // a pause would hold up the worker's other jobs
-		return o.PauseWorkerMs == 0, own(o.Key, o.Generation)
-	case *boardpb.Fail, *boardpb.Heartbeat, *boardpb.StoreSteps, *boardpb.WaitFor, *boardpb.RepeatChildren, *boardpb.AddCounts, *boardpb.Emit:
+	case *boardpb.Release, *boardpb.Fail, *boardpb.Heartbeat, *boardpb.StoreSteps, *boardpb.WaitFor, *boardpb.RepeatChildren, *boardpb.AddCounts,
+		*boardpb.Emit:
 		held := o.(interface {
 			GetKey() string
 			GetGeneration() uint64
@@ -96,6 +95,15 @@ func confineJob(c *boardpb.Command) *boardpb.Result {
 		}
 	}
 	return nil
+}
+
+// delaysOf returns how long a release holds up its item, and its worker. A job's pause delays only its own item, because the worker
+// also serves other groups.
+func delaysOf(x *state.Txn, o *boardpb.Release) (itemMs, workerMs int64) {
+	if x.Command().GetActor().GetJob() != nil {
+		return max(o.GetRetryAfterMs(), o.GetPauseWorkerMs()), 0
+	}
+	return o.GetRetryAfterMs(), o.GetPauseWorkerMs()
 }
 
 // NotForJob is the refusal of an operation or a query that a job's credential cannot use.

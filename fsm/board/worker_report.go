@@ -123,7 +123,8 @@ func noteEnding(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause boa
 		e.RetryAfterMs = x.Command().GetFail().GetRetryAfterMs()
 	case boardpb.EndedBy_ENDED_BY_RELEASED:
 		o := x.Command().GetRelease()
-		e.KeepsOutput, e.PausesWorker, e.RetryAfterMs = o.GetKeepsOutput(), o.GetPauseWorkerMs() > 0, o.GetRetryAfterMs()
+		itemMs, workerMs := delaysOf(x, o)
+		e.KeepsOutput, e.PausesWorker, e.RetryAfterMs = o.GetKeepsOutput(), workerMs > 0, itemMs
 	case boardpb.EndedBy_ENDED_BY_TIME_LIMIT, boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
 		// The worker is not at fault if the item was granted to its waiting claim and it never confirmed the grant.
 		e.Failed = !isUnconfirmed(l)

@@ -100,6 +100,7 @@ func TestAJobStaysWithinItsWorkersCredential(t *testing.T) {
 		held, job := startJob(worker, n.stranger, "jobs/acme/1")
 		worker.call(403, held.leaseRoute("credential"), `{"pattern":"jobs/*/**","scope":["other/{group}"]}`)
 		job.call(200, "POST /append/findings/acme/b", "1")
+		job.call(200, "GET /v1/whoami", "").want(`{"principal":"w1","boards":["default"],"keys":["jobs/acme/**","findings/acme/**"]}`)
 		job.call(403, "DELETE /keys/findings/acme/b?if_version=1", "") // its worker, an operator, could
 		for range state.MaxLeaseScopes - 1 {
 			worker.call(200, held.leaseRoute("credential"), groupScope)
@@ -190,5 +191,50 @@ func TestAJobIsWarnedOfAWrongSourceBeyondItsScopeWithoutItsName(t *testing.T) {
 				t.Error(text)
 			}
 		}
+	})
+}
+
+func TestAJobReadsNoLogThatItsWorkerSharedWithOtherGroups(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		postForTwoGroups(c)
+		c.call(200, "POST /items", `{"items":[{"key":"jobs/acme/batched","value":1},{"key":"jobs/acme/alone","value":1}]}`)
+		worker := c.with("Raftboard-As: w1")
+		inLoop := "?loop=" + worker.call(200, "POST /loops", `{"ttl_ms":60000}`).text("loop")
+		claim := func(loop, key string) *reply {
+			return worker.call(200, "POST /claims"+loop, fmt.Sprintf(`{"key":%q,"ttl_ms":60000}`, key))
+		}
+		claim(inLoop, "jobs/acme-2/1")
+		worker.call(200, claim(inLoop, "jobs/acme/batched").leaseRoute("report"), `{"log":"a secret of acme-2","progress":"more secrets"}`)
+		worker.call(200, claim("", "jobs/acme/alone").leaseRoute("report"), `{"log":"only of acme"}`)
+		held := claim(inLoop, "jobs/acme/1")
+		worker.call(200, held.leaseRoute("report"), `{"log":"its own"}`)
+		job := c.with("Authorization: Bearer " + worker.call(200, held.leaseRoute("credential"), groupScope).text("token"))
+
+		for _, read := range []string{"GET /logs?key=", "GET /why/", "GET /claims?pattern="} {
+			if text := job.call(200, read+"jobs/acme/batched", "").body; strings.Contains(text, "secret") {
+				t.Errorf("%s: %s", read, text)
+			}
+		}
+		for key, want := range map[string]string{"jobs/acme/batched": "log_withheld", "jobs/acme/alone": "only of acme", "jobs/acme/1": "its own"} {
+			if text := job.call(200, "GET /logs?key="+key, "").body; !strings.Contains(text, want) {
+				t.Errorf("the log of %s lacks %q: %s", key, want, text)
+			}
+		}
+	})
+}
+
+func TestAJobThatPausesItsWorkerOnlyDelaysItsItem(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		postForTwoGroups(c)
+		worker := c.with("Raftboard-As: w1")
+		claims := "POST /claims?loop=" + worker.call(200, "POST /loops", `{"ttl_ms":600000,"process":{"host":"h","worker_id":"a","pattern":"jobs/*/**"}}`).text("loop")
+		held := worker.call(200, claims, `{"next":"jobs/*/**"}`).want(`{"key":"jobs/acme/1"}`)
+		job := c.with("Authorization: Bearer " + worker.call(200, held.leaseRoute("credential"), groupScope).text("token"))
+		job.call(200, held.leaseRoute("release"), `{"pause_worker":"60"}`).want(`{"retry_after_ms":60000}`)
+		worker.call(200, claims, `{"next":"jobs/*/**"}`).want(`{"key":"jobs/acme-2/1"}`)
+		time.Sleep(time.Minute)
+		worker.call(200, claims, `{"next":"jobs/*/**"}`).want(`{"key":"jobs/acme/1","attempts":1}`)
 	})
 }
