@@ -62,7 +62,7 @@ func (r *runReader) fold(key string) (pieces output, status boardpb.ItemStatus) 
 	pieces = output{}
 	for _, e := range r.events {
 		switch {
-		case e.Key != key:
+		case e.Key != key, e.Reason == follow.ReasonOfRemoved:
 		case e.Kind == wirepb.FollowEvent_KIND_PIECE:
 			pieces[e.Step] = append(pieces[e.Step], string(e.Value))
 		case e.Kind == wirepb.FollowEvent_KIND_GAP:

@@ -33,7 +33,7 @@ func checkEmit(o *boardpb.Emit) *boardpb.Result {
 
 func checkPiece(p *boardpb.Piece) *boardpb.Result {
 	switch size := len(p.GetValue()); {
-	case p.GetResets() == (size > 0):
+	case (p.GetResets() || p.GetLost()) == (size > 0), p.GetResets() && p.GetLost():
 		return bad("pieces", `a piece has either a value or a reset, as in {"step":"draft","value":"Hel"} or {"step":"draft","reset":true}`)
 	case size > boardpb.MaxPieceBytes:
 		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "value", Got: uint64(size), Limit: boardpb.MaxPieceBytes,

@@ -67,7 +67,7 @@ func leftoversOf(b *state.Board, l *boardpb.Lease) leftovers {
 
 // hasRemovedChildren tells whether removed descendants of an item have left sums that the reader may see.
 func hasRemovedChildren(b *state.Board, l *boardpb.Lease) bool {
-	isCovered := func(r *boardpb.RemovedCounts) bool { return b.Scope().Covers(r.Pattern) }
+	isCovered := func(r *boardpb.RemovedCounts) bool { return len(r.Sums) > 0 && b.Scope().Covers(r.Pattern) }
 	return l.Generation > 0 && slices.ContainsFunc(b.RunCounts(l).GetRemoved(), isCovered)
 }
 

@@ -1447,8 +1447,10 @@ func (x *RunCounts) GetIncomplete() bool {
 
 type RemovedCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // it matches the keys of those descendants, so a token that covers it may see the sums
-	Sums          []*Count               `protobuf:"bytes,2,rep,name=sums,proto3" json:"sums,omitempty"`       // at most 64
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                       // it matches the keys of those descendants, so a token that covers it may see the sums
+	Sums          []*Count               `protobuf:"bytes,2,rep,name=sums,proto3" json:"sums,omitempty"`                             // at most 64
+	OutputPos     uint64                 `protobuf:"varint,3,opt,name=output_pos,json=outputPos,proto3" json:"output_pos,omitempty"` // a reader of the run who is not yet at this place may have missed pieces of them; see StoredPiece
+	OutputRev     uint64                 `protobuf:"varint,4,opt,name=output_rev,json=outputRev,proto3" json:"output_rev,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1495,6 +1497,20 @@ func (x *RemovedCounts) GetSums() []*Count {
 		return x.Sums
 	}
 	return nil
+}
+
+func (x *RemovedCounts) GetOutputPos() uint64 {
+	if x != nil {
+		return x.OutputPos
+	}
+	return 0
+}
+
+func (x *RemovedCounts) GetOutputRev() uint64 {
+	if x != nil {
+		return x.OutputRev
+	}
+	return 0
 }
 
 type AttemptCounts struct {
@@ -2075,10 +2091,14 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\aremoved\x18\x02 \x03(\v2!.raftboard.board.v1.RemovedCountsR\aremoved\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"X\n" +
+	"incomplete\"\x96\x01\n" +
 	"\rRemovedCounts\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12-\n" +
-	"\x04sums\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\"\x9f\x01\n" +
+	"\x04sums\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12\x1d\n" +
+	"\n" +
+	"output_pos\x18\x03 \x01(\x04R\toutputPos\x12\x1d\n" +
+	"\n" +
+	"output_rev\x18\x04 \x01(\x04R\toutputRev\"\x9f\x01\n" +
 	"\rAttemptCounts\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +

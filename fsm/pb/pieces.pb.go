@@ -32,6 +32,7 @@ const (
 	Gap_GAP_HOOK        Gap = 2
 	Gap_GAP_ERASED      Gap = 3 // with the result of their item
 	Gap_GAP_FORKED      Gap = 4 // their step went on after the rev of the fork
+	Gap_GAP_LOST        Gap = 5 // see Piece.lost
 )
 
 // Enum value maps for Gap.
@@ -42,6 +43,7 @@ var (
 		2: "GAP_HOOK",
 		3: "GAP_ERASED",
 		4: "GAP_FORKED",
+		5: "GAP_LOST",
 	}
 	Gap_value = map[string]int32{
 		"GAP_UNSPECIFIED": 0,
@@ -49,6 +51,7 @@ var (
 		"GAP_HOOK":        2,
 		"GAP_ERASED":      3,
 		"GAP_FORKED":      4,
+		"GAP_LOST":        5,
 	}
 )
 
@@ -197,6 +200,7 @@ type Piece struct {
 	Step          string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`      // "" outside steps
 	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`    // JSON
 	Resets        bool                   `protobuf:"varint,3,opt,name=resets,proto3" json:"resets,omitempty"` // instead of a value: the earlier pieces of the step no longer count
+	Lost          bool                   `protobuf:"varint,4,opt,name=lost,proto3" json:"lost,omitempty"`     // instead of a value: the holder cannot tell whether pieces have arrived, so readers get a gap
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -248,6 +252,13 @@ func (x *Piece) GetValue() []byte {
 func (x *Piece) GetResets() bool {
 	if x != nil {
 		return x.Resets
+	}
+	return false
+}
+
+func (x *Piece) GetLost() bool {
+	if x != nil {
+		return x.Lost
 	}
 	return false
 }
@@ -397,11 +408,12 @@ const file_fsm_pb_pieces_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x121\n" +
-	"\x06pieces\x18\x03 \x03(\v2\x19.raftboard.board.v1.PieceR\x06pieces\"I\n" +
+	"\x06pieces\x18\x03 \x03(\v2\x19.raftboard.board.v1.PieceR\x06pieces\"]\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x16\n" +
-	"\x06resets\x18\x03 \x01(\bR\x06resets\"\xb4\x03\n" +
+	"\x06resets\x18\x03 \x01(\bR\x06resets\x12\x12\n" +
+	"\x04lost\x18\x04 \x01(\bR\x04lost\"\xb4\x03\n" +
 	"\vStoredPiece\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +
@@ -424,7 +436,7 @@ const file_fsm_pb_pieces_proto_rawDesc = "" +
 	"\tKIND_HEAD\x10\x01\x12\x0e\n" +
 	"\n" +
 	"KIND_BLOCK\x10\x02\x12\x0f\n" +
-	"\vKIND_JOINED\x10\x03*Y\n" +
+	"\vKIND_JOINED\x10\x03*g\n" +
 	"\x03Gap\x12\x13\n" +
 	"\x0fGAP_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vGAP_NO_ROOM\x10\x01\x12\f\n" +
@@ -432,7 +444,8 @@ const file_fsm_pb_pieces_proto_rawDesc = "" +
 	"\n" +
 	"GAP_ERASED\x10\x03\x12\x0e\n" +
 	"\n" +
-	"GAP_FORKED\x10\x04B\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"GAP_FORKED\x10\x04\x12\f\n" +
+	"\bGAP_LOST\x10\x05B\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_pieces_proto_rawDescOnce sync.Once

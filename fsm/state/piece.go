@@ -122,7 +122,12 @@ func (x *Txn) HasEmitted(l *boardpb.Lease, step string) bool { return x.headOf(l
 func (x *Txn) AddPieces(l *boardpb.Lease, step string, pieces []*boardpb.Piece) {
 	head := x.headToExtend(l, step)
 	for _, p := range pieces {
-		x.extend(head, boardpb.Gap_GAP_UNSPECIFIED, p.Value)
+		switch {
+		case !p.Lost:
+			x.extend(head, boardpb.Gap_GAP_UNSPECIFIED, p.Value)
+		case head.Gap == boardpb.Gap_GAP_UNSPECIFIED: // as in AddGap, so the holder may repeat it
+			x.extend(head, boardpb.Gap_GAP_LOST, nil)
+		}
 	}
 	x.putPiece(head)
 }

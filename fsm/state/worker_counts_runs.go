@@ -30,7 +30,7 @@ func idOfCounts(v *boardpb.ItemCounts) string {
 }
 
 func runCountsMemory(run *boardpb.RunCounts) (bytes int) {
-	const recordMemory, patternMemory, sumMemory = 128, 96, 128
+	const recordMemory, patternMemory, sumMemory = 128, 112, 128
 	if run == nil {
 		return 0
 	}
@@ -107,7 +107,8 @@ func (x *Txn) mayHaveLostUncounted(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(removed.GetGroups(), isLater) && x.HasChildren(l)
 }
 
-// handUpCounts runs when an item is removed, and gives heir what it and its removed descendants have counted.
+// handUpCounts runs when an item is removed, and gives heir what it and its removed descendants have counted, and where their
+// output ended.
 func (x *Txn) handUpCounts(l *boardpb.Lease, heir parentLink) {
 	own := x.ownRunCounts(l)
 	if own != nil {
@@ -122,7 +123,8 @@ func (x *Txn) handUpCounts(l *boardpb.Lease, heir parentLink) {
 	}
 	item := x.ItemCounts(l.Key)
 	isIncomplete := own.GetRun().GetIncomplete() || own == nil && x.mayHaveLostUncounted(l)
-	if item == nil && len(own.GetRun().GetRemoved()) == 0 && !isIncomplete {
+	output := x.outputEndOf(l, own != nil)
+	if item == nil && output.pos == 0 && len(own.GetRun().GetRemoved()) == 0 && !isIncomplete {
 		return
 	}
 	x.s.budget.Spend(limits.ReadWork * (1 + len(old.Run.Removed)))
@@ -134,7 +136,9 @@ func (x *Txn) handUpCounts(l *boardpb.Lease, heir parentLink) {
 			addRemoved(v.Run, folder+"*", item.Names[i], n)
 		}
 	}
+	noteRemovedOutput(v.Run, folder+"*", output)
 	for _, r := range own.GetRun().GetRemoved() {
+		noteRemovedOutput(v.Run, r.Pattern, outputEnd{r.OutputPos, r.OutputRev})
 		for _, c := range r.Sums {
 			addRemoved(v.Run, r.Pattern, c.Name, c.Value)
 		}

@@ -137,12 +137,35 @@ func (r *Run) addPieces(m *member, head *boardpb.StoredPiece, after uint64) {
 	}
 }
 
+// ReasonOfRemoved is the reason of the gap that an item has for the pieces of its removed descendants.
+const ReasonOfRemoved = "a descendant was removed before its pieces were read"
+
+// addRemoved adds that gap, unless the reader has passed those pieces. It cannot name the descendants, since they may be erased.
+func (r *Run) addRemoved(m *member) {
+	if m.l.Generation == 0 { // its job has never run
+		return
+	}
+	var last moment
+	for _, removed := range r.b.RunCounts(m.l).GetRemoved() {
+		if removed.OutputPos > last.pos && r.b.Scope().Covers(removed.Pattern) {
+			last = moment{removed.OutputRev, removed.OutputPos}
+		}
+	}
+	if last.pos > r.at.outputAfter(m, last.pos) {
+		r.next = append(r.next, &source{place: m.placeOf(last, last.pos), event: func() *wirepb.FollowEvent {
+			return &wirepb.FollowEvent{Kind: wirepb.FollowEvent_KIND_GAP, Key: m.l.Key, Reason: ReasonOfRemoved}
+		}})
+	}
+}
+
 func reasonOf(gap boardpb.Gap) string {
 	switch gap {
 	case boardpb.Gap_GAP_HOOK:
 		return "a hook rejected these pieces"
 	case boardpb.Gap_GAP_ERASED:
 		return "these pieces were erased with the item's result"
+	case boardpb.Gap_GAP_LOST:
+		return "the worker got no answer for these pieces, and had no idempotency key left to repeat them with"
 	case boardpb.Gap_GAP_FORKED:
 		return "the board was forked without these pieces"
 	}

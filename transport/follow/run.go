@@ -58,6 +58,8 @@ func Open(b *state.Board, q *wirepb.FollowQuery, reader Reader) (*Run, *boardpb.
 	switch {
 	case r.isAhead && !reader.MayLag:
 		return nil, badCursor("the cursor is ahead of the board")
+	case q.Children && b.HandsUpChildren(): // a cursor would pass the events of those children
+		return r, nil
 	case !r.isAhead:
 		r.gather(q.Children)
 	}
@@ -89,6 +91,9 @@ func (r *Run) gather(children bool) {
 	}
 	for _, m := range members {
 		r.add(m)
+		if children {
+			r.addRemoved(m)
+		}
 	}
 	r.members = len(members)
 	heap.Init(&r.next)
