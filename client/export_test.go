@@ -63,3 +63,8 @@ func (b *Board) ForgetItemSizes() { b.c.claims.expected.Store(0) }
 
 // SendOneByOne makes the handle do without work batches, as it does when the board is short of idempotency keys.
 func (b *Board) SendOneByOne() { b.keysShort.note() }
+
+// WithoutKeyIfNoneIsLeft lets a test lose the answer of the request that follows the refusal, and not the refusal itself.
+func (b *Board) WithoutKeyIfNoneIsLeft(ctx context.Context, cmd *boardpb.Command, res *boardpb.Result) *boardpb.Result {
+	return b.withoutKeyIfNoneIsLeft(ctx, cmd, res)
+}

@@ -1,13 +1,13 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"os"
-	"unicode/utf8"
 
 	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
@@ -43,6 +43,7 @@ func (l *Loop) Emit(ctx context.Context, lease *boardpb.LeaseRef, value []byte) 
 	return l.emitAlone(ctx, lease, &boardpb.Piece{Step: step, Value: value})
 }
 
+// checkPiece refuses all that the board would, whose refusal would also lose the pieces around this one, and leave no gap.
 func checkPiece(value []byte) error {
 	refuse := func(code boardpb.Code, message, hint string) *Error {
 		return &Error{Result: &boardpb.Result{Code: code, Field: "value", Message: message, Hint: hint}}
@@ -53,10 +54,26 @@ func checkPiece(value []byte) error {
 			"emit it in several parts")
 		refusal.Result.Got, refusal.Result.Limit = uint64(len(value)), boardpb.MaxPieceBytes
 		return refusal
-	case !utf8.Valid(value) || !json.Valid(value):
-		return refuse(boardpb.Code_CODE_BAD_ENCODING, "a piece must be JSON in UTF-8", "encode it with json.Marshal")
+	case !jsontext.Value(value).IsValid():
+		return refuse(boardpb.Code_CODE_BAD_ENCODING, "a piece must be JSON in UTF-8, with no half of a surrogate pair and no name twice in an object",
+			"encode it with json.Marshal")
+	case isTooDeep(value):
+		return refuse(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("a piece is nested at most %d levels deep", maxValueDepth), "flatten it")
 	}
 	return nil
+}
+
+const maxValueDepth = 64 // the nodes refuse more
+
+func isTooDeep(value []byte) bool {
+	if bytes.Count(value, []byte("["))+bytes.Count(value, []byte("{")) <= maxValueDepth {
+		return false
+	}
+	for d := jsontext.NewDecoder(bytes.NewBuffer(value)); ; {
+		if _, err := d.ReadToken(); err != nil || d.StackDepth() > maxValueDepth {
+			return err == nil
+		}
+	}
 }
 
 // emitAlone sends one piece in a command of its own.

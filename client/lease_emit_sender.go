@@ -1,10 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -57,15 +60,37 @@ func (b *Board) sendPieces(due []*outbox) {
 
 // withoutKeyIfNoneIsLeft returns res, unless that says that the caller has used up its idempotency keys. Waiting for one could hold a
 // step or a result up for an hour, so the command then goes without a key, and is not repeated if its answer is lost.
+// Readers then get a gap, and the result is ErrUnknown.
 func (b *Board) withoutKeyIfNoneIsLeft(ctx context.Context, cmd *boardpb.Command, res *boardpb.Result) *boardpb.Result {
 	if res.Code != boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
 		return res
 	}
-	ans, err := b.submit(ctx, cmd)
-	if err != nil {
-		return resultOf(err)
+	var unknown *boardpb.Result
+	for n := 0; ; n++ {
+		ans, err := b.submit(ctx, cmd)
+		if res = ans.result; err != nil {
+			res = resultOf(err)
+		}
+		switch {
+		case res.Outcome == boardpb.Outcome_OUTCOME_OK:
+			return cmp.Or(unknown, res)
+		case !isUndecided(res) || b.c.rest(ctx, backoff(n, 50*time.Millisecond, time.Second)) != nil:
+			return res
+		}
+		if cmd = proto.CloneOf(cmd); res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN && markLost(cmd.GetEmit()) {
+			unknown = res
+		}
 	}
-	return ans.result
+}
+
+// markLost turns the values of an emit into gaps, after which it can be repeated without a key. It tells whether there were any.
+func markLost(o *boardpb.Emit) (hadValues bool) {
+	for _, p := range o.Pieces {
+		if len(p.Value) > 0 {
+			p.Value, p.Lost, hadValues = nil, true, true
+		}
+	}
+	return hadValues
 }
 
 // repeatUntilAnswered calls send under one idempotency key, until the board has decided on each of its commands, or ctx ends.

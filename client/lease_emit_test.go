@@ -17,6 +17,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -228,5 +229,40 @@ func TestPiecesHoldNoResultUpAtTheLimitOfIdempotencyKeys(t *testing.T) {
 			return client.Done{}, err
 		}, "jobs/a 1 done"), nil)
 		b.follow("jobs/a")().want(t, map[string]string{"": "attached, held"})
+	})
+}
+
+func TestAPieceThatIsLostAtTheLimitOfIdempotencyKeysLeavesAGap(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		l := b.claimByHand("jobs/a")
+		piece := &boardpb.Emit{Key: l.Key(), Generation: l.Generation(), Pieces: []*boardpb.Piece{{Step: "draft", Value: []byte("1")}}}
+		b.loseAnswersFor(3 * time.Second)
+		res := b.WithoutKeyIfNoneIsLeft(t.Context(), &boardpb.Command{Loop: l.Loop().ID(), Op: &boardpb.Command_Emit{Emit: piece}},
+			&boardpb.Result{Code: boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS})
+		_, err := l.CompleteWith(t.Context(), client.Done{})
+		mustWork(t, err)
+		if r := b.follow("jobs/a")(); res.Code != boardpb.Code_CODE_UNAVAILABLE || r.gaps != 1 || r.pieces > 1 {
+			t.Errorf("the job is told %v, and the reader has %+v", res, r)
+		}
+	})
+}
+
+func TestAValueThatTheBoardWouldRefuseCostsNoOtherPiece(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		deepest := strings.Repeat("[", state.MaxDepth) + `"["` + strings.Repeat("]", state.MaxDepth)
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			emitText(t, ctx, l, "before ")
+			for _, value := range []string{`{"a":1,"a":2}`, `"\ud83d"`, "[" + deepest + "]"} {
+				if l.Emit(ctx, []byte(value)) == nil {
+					t.Errorf("%.20s was taken", value)
+				}
+			}
+			return client.Done{}, l.Emit(ctx, []byte(deepest))
+		}, "jobs/a 1 done"), nil)
+		b.follow("jobs/a")().want(t, map[string]string{"": "before " + deepest})
 	})
 }

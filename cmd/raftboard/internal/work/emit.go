@@ -104,8 +104,10 @@ func (a *app) streamOf(ctx context.Context, loop *client.Loop, held lease.Handle
 	})
 }
 
-// leavesGap tells the refusals of a full board and of a hook from those that concern the lease, the caller or the cluster.
+// leavesGap tells the refusals of a full board and of a hook, and a lost answer, from those that concern the lease, the caller or
+// the cluster.
 func leavesGap(err error) bool {
 	refused, is := errors.AsType[*client.Error](err)
-	return is && (errors.Is(err, client.ErrLimitBoardBytes) || errors.Is(err, client.ErrForbidden) && refused.Result.Field == "hook")
+	return is && (errors.Is(err, client.ErrLimitBoardBytes) || errors.Is(err, client.ErrUnknown) ||
+		errors.Is(err, client.ErrForbidden) && refused.Result.Field == "hook")
 }
