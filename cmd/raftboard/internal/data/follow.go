@@ -24,7 +24,8 @@ func (a *app) followCommand() *cobra.Command {
 has the item's states, its progress and its ending, and says when a step begins again. With -o json,
 each event is a line with its cursor.
 
-The exit code is 0 if the item is done, and 4 if it is parked or cancelled.`,
+The exit code is 0 if the item is done, and 4 if it is parked or cancelled. It is 1 if the item is
+done, but a pipe or a file has got a text that is incomplete, or that a later try has replaced.`,
 		Example: `raftboard post claims/story 1
 raftboard work claims/story --until-empty -- echo done
 raftboard follow claims/story`,
@@ -43,7 +44,7 @@ raftboard follow claims/story`,
 }
 
 func (a *app) followRun(ctx context.Context, b *client.Board, key string, opts client.RunOptions) error {
-	p := &runPrinter{console: a.console, hasHeadings: opts.Children}
+	p := &runPrinter{console: a.console, hasHeadings: opts.Children, hasResumed: opts.After != "", outputs: map[outputSource]printedOutput{}}
 	defer p.endLine()
 	var last *wirepb.FollowEvent
 	for e, err := range b.Follow(ctx, key, opts) {
@@ -63,17 +64,23 @@ func (a *app) followRun(ctx context.Context, b *client.Board, key string, opts c
 	if last.State != boardpb.ItemStatus_ITEM_STATUS_DONE {
 		return &exitcode.Error{Status: exitcode.State, Msg: key + " is " + last.State.Word(), Hint: a.console.Hint("{why $key}", key)}
 	}
-	return nil
+	return p.checkText(key)
 }
 
 // runPrinter prints the events of a run.
 type runPrinter struct {
 	console     *cli.Console
 	hasHeadings bool // the pieces of several items need a line that says whose they are
+	hasResumed  bool // an earlier call may have printed pieces of any step
+
+	outputs    map[outputSource]printedOutput // since the last reset of each
+	hasStrayed bool                           // printed text no longer counts
 
 	source  outputSource // of the last piece
 	midLine bool         // the output does not end with a line break
 }
+
+type printedOutput struct{ hasText, hasGap bool }
 
 type outputSource struct{ key, step string }
 
@@ -90,11 +97,18 @@ func (p *runPrinter) print(e *wirepb.FollowEvent) error {
 	}
 	switch from := (outputSource{e.Key, e.Step}); e.Kind {
 	case wirepb.FollowEvent_KIND_PIECE:
+		p.outputs[from] = printedOutput{hasText: true, hasGap: p.outputs[from].hasGap}
 		return p.printPiece(from, e.Value)
 	case wirepb.FollowEvent_KIND_RESET:
+		hadText := p.outputs[from].hasText || p.hasResumed
+		if delete(p.outputs, from); !hadText { // a reader also gets resets of pieces that were gone before it came to them
+			return nil
+		}
+		p.hasStrayed = true
 		p.endLine() // what was printed cannot be taken back, so the new text gets a line of its own
 		p.console.WarnOfLoss("-- %s begins again, so its earlier output no longer counts", from)
 	case wirepb.FollowEvent_KIND_GAP:
+		p.outputs[from] = printedOutput{hasText: p.outputs[from].hasText, hasGap: true}
 		p.endLine()
 		p.console.WarnOfLoss("-- %s: output is missing here, because %s", from, e.Reason)
 	case wirepb.FollowEvent_KIND_PROGRESS:
@@ -104,6 +118,25 @@ func (p *runPrinter) print(e *wirepb.FollowEvent) error {
 			p.endLine()
 		}
 		p.note(e.Key + " is " + e.State.Word() + endingOf(e))
+	}
+	return nil
+}
+
+// checkText fails if the text is not the output of the done item. A person has seen the warnings in their places, but a program
+// that reads the text has not.
+func (p *runPrinter) checkText(key string) error {
+	if p.console.StdoutTerminal {
+		return nil
+	}
+	for _, o := range p.outputs {
+		if o.hasGap {
+			return &exitcode.Error{Status: exitcode.Other, Msg: key + " is done, but the text above has a gap",
+				Hint: p.console.Hint("rely on its result: {results $key}", key)}
+		}
+	}
+	if p.hasStrayed {
+		return &exitcode.Error{Status: exitcode.Other, Msg: key + " is done, but the text above includes output that no longer counts",
+			Hint: "follow it again without --after for the text that counts, or use -o json, which marks each reset"}
 	}
 	return nil
 }
