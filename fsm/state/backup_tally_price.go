@@ -47,6 +47,8 @@ func (p *savedPrice) take(r *boardpb.SnapshotRecord) {
 		p.lease = CloneLease(v.Lease)
 	case *boardpb.SnapshotRecord_Posted:
 		p.records += recordMemory
+	case *boardpb.SnapshotRecord_GroupRule:
+		p.records += groupRuleMemory(v.GroupRule)
 	case *boardpb.SnapshotRecord_Event:
 		p.records += eventMemory
 		p.discount += eventDiscount

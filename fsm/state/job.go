@@ -97,9 +97,9 @@ func (s *State) IsLarge(board string) bool {
 		return false
 	}
 	b := s.boards[board]
-	// Some records are not in liveBytes: the tombstones of deleted keys, and the floors from which a fork's keys count their
-	// versions.
-	uncounted := entryTable.on(b).len() + floorTable.on(b).len()
+	// Some records are not in liveBytes: the tombstones of deleted keys, the floors from which a fork's keys count their
+	// versions, and the records of groups, which outlast their items.
+	uncounted := entryTable.on(b).len() + floorTable.on(b).len() + groupRuleTable.on(b).len()
 	return b.head.liveBytes+entryOverhead*uint64(uncounted) > SmallBoardBytes
 }
 

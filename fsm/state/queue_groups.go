@@ -267,6 +267,7 @@ func loadGroupRule(s *State, b *board, record *boardpb.SnapshotRecord) Sum {
 // groupRules gives a fork what the groups have spent, and their own limits.
 func (f *forking) groupRules() {
 	groupRuleTable.walk(f.then, func(r *boardpb.QueueRule) bool {
+		f.b.meter.spend(1)
 		r = forkRule(r)
 		return !needsRecord(r, false) || f.carry("group_rule", r, 0)
 	})
