@@ -7,6 +7,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )
@@ -26,8 +27,8 @@ func readGroups(b *state.Board, actor *boardpb.Actor, p state.Pattern, q *wirepb
 	}
 	r, found := limitsEach(b, p)
 	if !found {
-		refused := refusal.BadField("pattern", fmt.Sprintf("the pattern %s has no limits for each group", p),
-			"set some, or give the pattern of a rule that has them; {queue-list} shows the rules")
+		refused := refusal.BadField("pattern", fmt.Sprintf("the pattern %s has no limits for each group", p), "")
+		hint.Set(refused, hint.New("set some, or give the pattern of a rule that has them; {queue-list} shows the rules"))
 		refused.Code = boardpb.Code_CODE_WRONG_STATE
 		return nil, refused
 	}
