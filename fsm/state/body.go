@@ -235,6 +235,7 @@ func (e *encoder) emit(o *boardpb.Emit) {
 		e.textField(1, p.GetStep())
 		e.bytesField(2, p.GetValue())
 		e.flagField(3, p.GetResets())
+		e.flagField(4, p.GetLost())
 		e.u64(0)
 	}
 }

@@ -86,6 +86,9 @@ func (s *soundness) counts() {
 			sound = sound && len(a.Values) <= len(v.Names) && !slices.ContainsFunc(a.Values, isBadTotal)
 			sound = sound && !slices.ContainsFunc(a.Added, isBadCount)
 		}
+		for _, removed := range v.Run.GetRemoved() {
+			sound = sound && removed.GetOutputPos() < max(1, s.b.head.nextQueuePos) && removed.GetOutputRev() <= s.b.head.rev
+		}
 		return s.must(sound && isSoundRunCounts(v), "the counts of %q are not valid", v.Key)
 	})
 }
