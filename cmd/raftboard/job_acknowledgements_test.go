@@ -10,7 +10,7 @@ import (
 // In a job, every command either acknowledges on stderr, or is listed here because its standard output is data.
 func TestOnlyDataReachesTheResultOfAJob(t *testing.T) {
 	printData := []string{"dev", "demo", "profile list", "profile show", "search", "trigger list", "trace", "who-read", "results", "claims", "why", "waits",
-		"logs", "landing", "answer", "failures", "queue list", "get", "mutate", "list", "watch", "history", "diff", "dump", "mcp", "mcp config",
+		"logs", "follow", "landing", "answer", "failures", "queue list", "get", "mutate", "list", "watch", "history", "diff", "dump", "mcp", "mcp config",
 		"agent-prompt", "view", "tool", "run", "claim", "loop open", "needs", "emit", "step", "steps", "who", "inbox", "locks", "transcript show",
 		"transcript threads", "transcript delta", "transcript state", "transcript digest", "transcript resolve", "transcript standings",
 		"transcript directory", "transcript bids", "files view", "files notice", "files instructions", "phase list", "phase read", "phase lock",

@@ -45,7 +45,7 @@ func TestALimitedTokenLearnsNothingOfOtherKeys(t *testing.T) {
 				}
 			}
 			for _, read := range []string{"GET /queues/groups/red?pattern=", "GET /queues/groups?pattern="} {
-				if got := busy[read+url.QueryEscape("claims/*/**")]; level == 0 && !strings.Contains(got, `"has_budget":true`) {
+				if got := busy[read+"claims/%2A/%2A%2A"]; level == 0 && !strings.Contains(got, `"has_budget":true`) {
 					t.Errorf("%s does not show red its own group: %s", read, got)
 				}
 			}

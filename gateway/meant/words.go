@@ -106,8 +106,8 @@ var Words = []Word{
 	{"triggers", "trigger list", "", "GET /triggers"},
 
 	// Streams.
-	{"publish, pub, xadd, emit", "append KEY VALUE", "watch prints each value as it is appended", "POST /append/KEY"},
-	{"subscribe, psubscribe, sub, monitor, xread, tail, follow, listen, events, kv watch", "watch [PATTERN] --values", "", "GET /events"},
+	{"publish, pub, xadd", "append KEY VALUE", "watch prints each value as it is appended", "POST /append/KEY"},
+	{"subscribe, psubscribe, sub, monitor, xread, tail, listen, events, kv watch", "watch [PATTERN] --values", "", "GET /events"},
 	{"xrange, xrevrange, versions, kv history", "history KEY", "", "GET /history/KEY"},
 	{"stream, consumer", "", "raftboard has no streams to set up; use append and watch for events, or post and work for a queue", ""},
 

@@ -125,7 +125,7 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 	fs.BoolVar(&f.outdated, "outdated", false, "also print the results that are outdated or invalidated, marked as such")
 	fs.BoolVar(&f.inputColumns, "input-columns", false, "in CSV, give each field of the inputs a column")
 	fs.StringSliceVar(&f.sums, "sums", nil, "give the counts with these `names` a column each in a table or CSV; JSON always has them all")
-	fs.StringSliceVar(&f.runSums, "run-sums", nil, "the same for these `names`, with the counts of each item's descendants, as a table shows them anyway")
+	fs.StringSliceVar(&f.runSums, "run-sums", nil, "give the counts with these `names` a column each that includes the item's descendants, also in CSV")
 	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
 	fs.DurationVar(&f.wait, "wait", 0, "first wait up to this long for the items to end (default: do not wait)")
 	fs.BoolVar(&f.text, "text", false, "take one key, and print only its result, as post --result does")
