@@ -49,7 +49,8 @@ type WaitOptions struct {
 //
 // If a result is lacking, the error is [ErrWaitFailed], and Waited says what there is. Running steps and posts finish first.
 // A wait is refused with a [Permanent] error inside a step, in a batch, after [Lease.UploadDir], if this attempt has already used
-// its name for a wait, and if the item would wait for itself.
+// its name for a wait, and if the item would wait for itself. Under [WorkOptions].Scope, a wait for keys beyond the job's scope
+// fails with [ErrForbidden].
 func (l *Lease) WaitFor(ctx context.Context, name string, items []string, opts WaitOptions) (*Waited, error) {
 	return jobWait{l.jobStep(name)}.forItems(ctx, items, opts)
 }
@@ -74,6 +75,11 @@ func (l *Loop) Sleep(ctx context.Context, lease *boardpb.LeaseRef, name string, 
 type jobWait struct{ jobStep }
 
 func (w jobWait) forItems(ctx context.Context, items []string, opts WaitOptions) (got *Waited, err error) {
+	if w.lease != nil {
+		if err := w.lease.checkWaitInScope(items); err != nil {
+			return nil, err
+		}
+	}
 	op := &boardpb.WaitFor{Items: slices.Compact(slices.Sorted(slices.Values(items))), Partial: opts.Partial, Any: opts.Any}
 	if opts.Timeout != 0 {
 		op.TimeoutMs = new(wholeMillis(max(opts.Timeout, 0)))

@@ -88,16 +88,46 @@ func (l *Lease) Token(ctx context.Context) (string, error) {
 	return access.token, nil
 }
 
+// keysOfJob returns the patterns that the credential of a scoped job reaches.
+func (l *Lease) keysOfJob() []string {
+	opts := &l.loop.worker.opts
+	return (&boardpb.ScopeLease{Key: l.Key(), Pattern: opts.Pattern, Scope: opts.Scope}).Keys()
+}
+
+// patternsCover tells whether one of the patterns matches every key that wanted does.
+func patternsCover(patterns []string, wanted string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		// Match reads the stars of wanted as text, so it would let a "*" stand for a "**".
+		isDeepEnough := strings.HasSuffix(pattern, "**") || !strings.HasSuffix(wanted, "**")
+		return isDeepEnough && keynames.Match(pattern, wanted)
+	})
+}
+
+// checkWaitInScope refuses a wait for items beyond the job's scope. The board cannot, because a wait goes under the worker's
+// credential: the job's would end before a lost answer is asked for again.
+func (l *Lease) checkWaitInScope(items []string) error {
+	if !l.isScoped() {
+		return nil
+	}
+	keys := l.keysOfJob()
+	for _, item := range items {
+		if !patternsCover(keys, item) {
+			return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "scope",
+				Message: fmt.Sprintf("the job of %s cannot wait for %s, which lies beyond its scope", l.Key(), item),
+				Hint:    "wait within " + strings.Join(keys, ", ") + ", or widen the scope"}}
+		}
+	}
+	return nil
+}
+
 // checkFilesInScope refuses the files of a prerequisite's result that is beyond the job's scope. The worker fetches files under its
 // own credential, so the board cannot withhold them.
 func (l *Lease) checkFilesInScope(row *wirepb.AttachmentsRow) error {
 	if !l.isScoped() || row.Prerequisite == "" {
 		return nil
 	}
-	opts := &l.loop.worker.opts
-	keys := (&boardpb.ScopeLease{Key: l.Key(), Pattern: opts.Pattern, Scope: opts.Scope}).Keys()
 	result, _, _ := strings.Cut(row.Ref, "@")
-	if slices.ContainsFunc(keys, func(pattern string) bool { return keynames.Match(pattern, result) }) {
+	if patternsCover(l.keysOfJob(), result) {
 		return nil
 	}
 	refused := refuseFile(boardpb.Code_CODE_FORBIDDEN, "add "+result+" to the worker's scope, if the job may read it",

@@ -131,6 +131,38 @@ func TestAScopedWorkerRefusesTheToolsOfItsOwnClient(t *testing.T) {
 	})
 }
 
+func TestAScopedJobWaitsOnlyWithinItsScope(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, opts := openCustomers(t), scopedOptions(t)
+		for _, key := range []string{"jobs/zeta/1", "jobs/common/1", "jobs/common/deep/1"} {
+			res, err := b.Set(t.Context(), key, []byte("1"), client.SetOptions{})
+			ok(t, "post", res, err)
+		}
+		mustWork(t, b.Work(t.Context(), client.WorkOptions{Pattern: "jobs/**", UntilEmpty: true}, func(context.Context, *client.Lease) (client.Done, error) {
+			return client.Done{Result: []byte("7")}, nil
+		}))
+		res, err := b.Set(t.Context(), "jobs/acme/run", []byte("1"), client.SetOptions{})
+		ok(t, "post", res, err)
+		opts.Scope = []string{"jobs/common/*"}
+		mustWork(t, b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			atOnce := client.WaitOptions{Timeout: -1, Partial: true}
+			for i, keys := range [][]string{{"jobs/zeta/1"}, {"jobs/acme/1", "jobs/*/1"}, {"jobs/acme-2/1"}, {"jobs/common/**"}, {"jobs/**"}} {
+				_, direct := l.WaitFor(ctx, fmt.Sprint("lease ", i), keys, atOnce)
+				_, byLoop := l.Loop().WaitFor(ctx, l.For(), fmt.Sprint("loop ", i), keys, atOnce)
+				if !errors.Is(direct, client.ErrForbidden) || !errors.Is(byLoop, client.ErrForbidden) {
+					t.Errorf("the waits for %q gave %v and %v", keys, direct, byLoop)
+				}
+			}
+			got, err := l.WaitFor(ctx, "within", []string{"jobs/acme/1*", "jobs/common/*"}, client.WaitOptions{})
+			if err == nil && len(got.Results) != 2 {
+				t.Errorf("the wait within the scope gave %q", got.Results)
+			}
+			return client.Done{}, err
+		}))
+	})
+}
+
 func TestAWorkerWithAnUnfitScopeClaimsNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
