@@ -81,8 +81,8 @@ export function stepOfPiece(lease: Lease): string | undefined {
   const step = currentStep.getStore();
   if (step && running?.has(step)) return step.name;
   const isOwn = step?.lease === lease;
-  // Another step that runs may have got this context from a limiter, unless it is the failed step's next try, or lies around it.
-  if (isOwn && step.hasFailed && [...(running ?? [])].every((other) => isOrEncloses(other.name, step))) return undefined;
+  // An error would end the process if it came from the callback of a stream that the failed step has left open.
+  if (isOwn && isCutOff(step, running)) return undefined;
   const isBesideSteps = !running?.size || (!step && comesFromJob(lease));
   if (!isOwn && isBesideSteps) return "";
   const [other = step] = running ?? [];
@@ -94,7 +94,11 @@ export function stepOfPiece(lease: Lease): string | undefined {
   throw refusal;
 }
 
-const isOrEncloses = (name: string, step?: Step): boolean => Boolean(step) && (step?.name === name || isOrEncloses(name, step?.outer));
+/** Whether the step has failed, or has returned inside one that has. */
+function isCutOff(step: Step | undefined, running?: Set<Step>): boolean {
+  if (!step || running?.has(step)) return false;
+  return step.hasFailed || isCutOff(step.outer, running);
+}
 
 /** A step that awaits a post cannot end before it. One that ends at once may only have passed its context to the next task. */
 async function confirmed(step: Step, running: Set<Step>): Promise<string> {

@@ -268,6 +268,29 @@ describe("emit and follow", { concurrency: true, timeout: 120_000 }, () => {
     assert.ok((await screen.done).events.some((event) => event.kind === "gap" && event.step === "long"));
   });
 
+  test("what a failed step has left running emits nothing and throws nothing while another step runs", async () => {
+    const { board } = await freshBoard(node);
+    const screen = await followed(board);
+    const errors: unknown[] = [];
+    await work(board, async (job) => {
+      const leftovers: ReturnType<typeof AsyncLocalStorage.snapshot>[] = [];
+      const failing = job.step("first", async () => {
+        job.emit("half");
+        leftovers.push(AsyncLocalStorage.snapshot());
+        await job.step("inner", () => leftovers.push(AsyncLocalStorage.snapshot()));
+        throw new Error("the model is down");
+      });
+      await assert.rejects(failing, /is down/);
+      const fallback = job.step("fallback", () => {
+        for (const run of leftovers) run(job.emit, "late");
+        job.emit("whole");
+      });
+      await fallback.catch((error) => errors.push(error));
+    });
+    assert.deepEqual(errors, []);
+    await assertShows(board, screen, { fallback: "whole" });
+  });
+
   test("a piece whose step is unclear is refused", async () => {
     const { board } = await freshBoard(node);
     await board.post(KEY, 1);
