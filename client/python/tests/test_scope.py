@@ -6,6 +6,7 @@ import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import pytest
 from cluster import Cluster
@@ -168,6 +169,26 @@ def test_a_job_waits_locks_and_adopts_only_within_its_scope(owner, worker):
         owner.post(key, None)
     owner.work(JOBS, lambda lease: lease.key, until_empty=True)
     run_one(worker, job)
+
+
+def test_a_job_gets_no_files_of_a_prerequisite_beyond_its_scope(owner, worker):
+    def make(lease):
+        (lease.output_dir / "brief").write_text(lease.key)
+
+    def job(lease):
+        handed.extend(path.read_text() for path in lease.input_dir.rglob("brief"))
+
+    handed = []
+    groups = "acme", "common", "rival"
+    owner.post_all(Item(f"claims/{group}/files", None) for group in groups)
+    owner.work(JOBS, make, until_empty=True)
+    for group in groups:
+        owner.post(f"claims/acme/from-{group}", None, needs=[f"claims/{group}/files"])
+    with suppress(raftboard.Error):
+        worker.work(JOBS, job, scope="claims/common/*", until_empty=True, max_attempts=1)
+    assert sorted(handed) == ["claims/acme/files", "claims/common/files"]
+    with pytest.raises(raftboard.Error, match=r"files of claims/rival/files.*scope"):
+        owner.result("claims/acme/from-rival")
 
 
 def test_an_empty_scope_is_the_group_of_the_item_alone(worker):

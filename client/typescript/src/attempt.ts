@@ -421,7 +421,9 @@ export class Attempt {
     try {
       if (grant.has_attachments) {
         this.#inputDir = await mkdtemp(join(tmpdir(), "raftboard-inputs-"));
-        await fetchInputs(session, grant.key, this.#inputDir, job.signal);
+        await fetchInputs(session, grant.key, this.#inputDir, job.signal, (prerequisite, ref) =>
+          this.sessionOfJob instanceof JobSession ? this.sessionOfJob.checkFiles(prerequisite, ref) : undefined,
+        );
       }
     } catch (error) {
       const diskFailed = !this.#inputDir || ["ENOSPC", "EDQUOT", "EMFILE"].includes((error as Answer).code);

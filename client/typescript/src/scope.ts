@@ -67,6 +67,16 @@ export class JobSession extends Session {
     throw failure("forbidden", message, `wait within ${keys.join(", ")}, or widen the scope`);
   }
 
+  /** The worker fetches a prerequisite's files under its own token, so the board cannot withhold them. */
+  async checkFiles(prerequisite: string, ref: string): Promise<void> {
+    this.#credential ??= this.#askForCredential();
+    const { keys } = await this.#credential;
+    const result = ref.replace(/@.*/, "");
+    if (keys.some((pattern) => covers(pattern, result))) return;
+    const message = `${this.lease.grant.key} needs the files of ${prerequisite}, which its scope does not reach`;
+    throw failure("forbidden", message, `add ${result} to the worker's scope, if the job may read it`);
+  }
+
   async #askForCredential(): Promise<Credential> {
     try {
       const { token, keys } = await this.lease.send("POST", "credential", { body: this.scope });

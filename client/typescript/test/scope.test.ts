@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { type Board, type ConnectOptions, connect, type Job } from "raftboard";
 import { freshBoard, raftboard, startNode, until } from "./nodes.js";
@@ -117,6 +117,18 @@ describe("scoped jobs", { timeout: 120_000 }, () => {
     await assert.rejects(worker.work(PATTERN, job, SCOPED), { code: "stuck" });
     for (const i of beyond.keys()) await assert.rejects(operator.result(`jobs/acme/${i}`), /beyond its scope/);
     assert.deepEqual(await operator.result(`jobs/acme/${beyond.length}`), ["jobs/acme/done"]);
+  });
+
+  test("a job gets no files of a prerequisite beyond the scope", async () => {
+    const { operator, worker } = await securedBoard();
+    const groups = ["acme", "bolt", "common"];
+    for (const group of groups) await operator.post(`jobs/${group}/files`, 1);
+    await operator.work(PATTERN, (job) => writeFileSync(`${job.outputDir}/brief`, job.key), { untilEmpty: true });
+    for (const group of groups) await operator.post(`jobs/acme/from-${group}`, group, { needs: [`jobs/${group}/files`] });
+    const job = ({ input, inputDir }: Job<string>) => readFileSync(`${inputDir}/needs/jobs/${input}/files/brief`, "utf8");
+    await assert.rejects(worker.work(PATTERN, job, { ...SCOPED, scope: "jobs/common/*" }), { code: "stuck" });
+    await assert.rejects(operator.result("jobs/acme/from-bolt"), /files of jobs\/bolt\/files.*scope/);
+    for (const group of ["acme", "common"]) assert.equal(await operator.result(`jobs/acme/from-${group}`), `jobs/${group}/files`);
   });
 
   test("the everyday calls and tools work within the scope", async () => {

@@ -106,6 +106,14 @@ class JobSession(Session):
                 message = f"the job of {self._hold.name} cannot wait for {key}, which lies beyond its scope"
                 raise Forbidden.make("forbidden", message, f"wait within {', '.join(self._keys)}, or widen the scope")
 
+    async def check_files(self, prerequisite: str, ref: str) -> None:
+        """The worker fetches files under its own token, so the board cannot withhold them."""
+        await self._ask_for_token(is_patient=True)
+        result = ref.partition("@")[0]
+        if not any(_covers(pattern, result) for pattern in self._keys):
+            message = f"{self._hold.name} needs the files of {prerequisite}, which its scope does not reach"
+            raise Forbidden.make("forbidden", message, f"add {result} to the worker's scope, if the job may read it")
+
     def refusal(self, problem: Object, request: Request) -> Error:
         if (problem["code"], problem.get("field")) != ("unauthenticated", "lease"):
             return super().refusal(problem, request)
@@ -127,6 +135,12 @@ async def check_wait(hold: Hold, keys: Sequence[str]) -> None:
     """Keep a scoped job from getting other groups' results as the answer of a wait."""
     if keys and hold.scope is not None and isinstance(session := session_for(hold, hold.session), JobSession):
         await session.check_wait(keys)
+
+
+async def check_files(hold: Hold, prerequisite: str, ref: str) -> None:
+    """Keep a scoped job from getting the files of other groups' results among its inputs."""
+    if isinstance(session := session_for(hold, hold.session), JobSession):
+        await session.check_files(prerequisite, ref)
 
 
 def refuse_lock(hold: Hold) -> None:
