@@ -32,7 +32,7 @@ func (b *Board) GroupsWithReadyItems(r RuleState, after string) iter.Seq[string]
 func namesIn[V any](b *Board, t *plainTable[V], r RuleState, after string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		prefix := groupID(r.Pattern, "")
-		t.in(b.published).ascend(prefix+after+"\x00", b.published.at, func(id string, _ V) bool {
+		t.in(b.published).ascend(prefix+after+"\x00", b.at, func(id string, _ V) bool {
 			name, isOfRule := strings.CutPrefix(id, prefix)
 			return isOfRule && yield(name)
 		})
@@ -87,6 +87,6 @@ func (b *Board) HasSpentBudget(r RuleState, name string) bool {
 }
 
 func (b *Board) groupRule(r RuleState, name string) *boardpb.QueueRule {
-	stored, _ := groupRuleTable.in(b.published).get(groupID(r.Pattern, name), b.published.at)
+	stored, _ := groupRuleTable.in(b.published).get(groupID(r.Pattern, name), b.at)
 	return groupRuleOf(r.QueueRule, name, stored)
 }

@@ -1,7 +1,7 @@
 """Stands in for a model's provider, so that the example runs without a key: python scripted_model.py [PORT]
 
-It speaks the Chat Completions API. Offered tools, it searches for its prompt and answers with what it has found. Otherwise it
-streams its prompt back word by word. As a real model does, it words each report a little differently.
+It speaks the Chat Completions API. Offered tools, it searches for its prompt and answers with what it has found.
+Otherwise it streams its prompt back word by word. As a real model does, it words each report a little differently.
 """
 
 import itertools
