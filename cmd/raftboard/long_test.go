@@ -138,7 +138,6 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/schedules.md":       `the schedule nightly is paused`,
 		"docs/steps.md":           `the step outline has run before`,
 		"docs/attempts.md":        `stopped 1 running item`,
-		"docs/follow.md":          `done 1 `,
 		"docs/follow.md":          `claims/story is done`,
 		"docs/attachments.md":     `done 1 `,
 		"docs/git.md":             `done 2 `,
