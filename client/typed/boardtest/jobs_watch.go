@@ -76,7 +76,8 @@ func (j *Jobs) look(ctx context.Context, skippedPauses map[string]int) (due stri
 func isClaimable(row *wirepb.LeaseRow) bool {
 	l := row.Lease
 	isForOthers := l.Question || l.Assignee != "" && l.Assignee != caller
-	return l.Posted && row.Status == boardpb.ItemStatus_ITEM_STATUS_READY && row.HeldBack == "" && !isForOthers
+	isReady := l.Posted && row.Status == boardpb.ItemStatus_ITEM_STATUS_READY
+	return isReady && row.HeldBack == "" && !isForOthers
 }
 
 func isBetweenAttempts(row *wirepb.LeaseRow) bool {

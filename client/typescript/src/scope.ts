@@ -25,7 +25,8 @@ function covers(pattern: string, other: string): boolean {
   for (const [index, segment] of theirs.entries()) {
     const own = ours[index];
     if (own === "**") return true;
-    if (own === undefined || segment === "**" || !segment || !matcher(own).test(segment)) return false;
+    const isOneSegment = segment !== "" && segment !== "**"; // Only our own ** covers any number of them.
+    if (own === undefined || !isOneSegment || !matcher(own).test(segment)) return false;
   }
   return ours.length === theirs.length;
 }

@@ -386,7 +386,9 @@ export class Session {
     const rev = Number(headers["raftboard-rev"]);
     if (!rev || headers["raftboard-incarnation"] !== this.incarnation) return Infinity;
     this.rev = Math.max(this.rev, rev);
-    return call.waitMs || call.streams || headers["idempotent-replayed"] || headers["raftboard-stale"] ? Infinity : rev;
+    const wasHeldOpen = call.waitMs || call.streams;
+    const isOfEarlierState = headers["idempotent-replayed"] || headers["raftboard-stale"];
+    return wasHeldOpen || isOfEarlierState ? Infinity : rev;
   }
 
   /** Notices a board that has lost acknowledged writes, on which old versions and leases would mean something else. */

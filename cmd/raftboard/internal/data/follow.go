@@ -163,7 +163,9 @@ func (p *runPrinter) printPiece(from outputSource, value []byte) error {
 		text = cli.OneLine(value) + "\n"
 	}
 	isNewSource := from != p.source
-	if p.midLine && (!isText || isNewSource && (p.hasHeadings || p.console.StdoutTerminal)) {
+	separatesSources := p.hasHeadings || p.console.StdoutTerminal // a pipe gets the bare text
+	needsOwnLine := !isText || isNewSource && separatesSources
+	if p.midLine && needsOwnLine {
 		before = "\n"
 	}
 	if isNewSource && p.hasHeadings {

@@ -255,7 +255,8 @@ raftboard queue limit 'claims/*/**' --each --group acme --running 10`},
 			op.MaxRunning, op.Rate, op.Fair = running, rate, fair
 			op.Budgets, op.PerJob, op.ResetBudgets = budgets, perJob, resets
 			op.Each, op.Group, op.Inherit = each, group, inherit
-			if (group != "" || inherit) && (!each || group == "") {
+			lacksEach, lacksGroup := group != "" && !each, inherit && group == ""
+			if lacksEach || lacksGroup {
 				return exitcode.Usagef("write it like --each --group acme --running 10, or --each --group acme --inherit", "--group needs --each, and --inherit needs both")
 			}
 			setsPace := running != nil || rate != nil || fair != nil

@@ -40,8 +40,9 @@ raftboard work claims/poem --until-empty -- raftboard emit --text -`,
 			}
 			ctx = steps.InStep(ctx, cli.Getenv(steps.StepVariable))
 			loop := held.Attach(a.remote.Conn, a.g.Board)
-			readsStdin := slices.Equal(args, []string{userfile.Standard}) && value.File == "" || len(args) == 0 && value.File == userfile.Standard
-			if value.Text && readsStdin {
+			valueIsStdin := slices.Equal(args, []string{userfile.Standard}) && value.File == ""
+			fileIsStdin := len(args) == 0 && value.File == userfile.Standard
+			if value.Text && (valueIsStdin || fileIsStdin) {
 				return a.emitInput(ctx, a.streamOf(ctx, loop, held))
 			}
 			piece, err := value.Read(a.console.In, args)
@@ -108,6 +109,9 @@ func (a *app) streamOf(ctx context.Context, loop *client.Loop, held lease.Handle
 // the cluster.
 func leavesGap(err error) bool {
 	refused, is := errors.AsType[*client.Error](err)
-	return is && (errors.Is(err, client.ErrLimitBoardBytes) || errors.Is(err, client.ErrUnknown) ||
-		errors.Is(err, client.ErrForbidden) && refused.Result.Field == "hook")
+	if !is {
+		return false
+	}
+	isByHook := errors.Is(err, client.ErrForbidden) && refused.Result.Field == "hook"
+	return isByHook || errors.Is(err, client.ErrLimitBoardBytes) || errors.Is(err, client.ErrUnknown)
 }
