@@ -93,6 +93,7 @@ var textFates = map[fate]map[protoreflect.Name]string{
 		"DaySeries":        "pattern earlier",
 		"Digest":           "produced_by",
 		"DigestAt":         "digest",
+		"EachChange":       "holds_from",
 		"Ended":            "key told_key",
 		"EndedRun":         "pattern",
 		"Entry":            "key author acting_for loop cites execution chain",

@@ -73,14 +73,21 @@ func (w *ruleWalk) replaceCharges(a *walkAttempt) {
 }
 
 func (w *ruleWalk) budgetStep() {
-	held := w.those(func(i *walkItem) bool { return i.holder != nil })
-	switch n := w.dice.IntN(9); {
-	case n < 2 || len(w.attempts) == 0:
+	if w.dice.IntN(9) < 2 || len(w.attempts) == 0 {
 		w.setBudget(anyOf(w, w.patternRules()...))
-	case n == 2:
+	} else {
+		w.spendStep()
+	}
+}
+
+// spendStep needs an attempt that may still report.
+func (w *ruleWalk) spendStep() {
+	held := w.those(func(i *walkItem) bool { return i.holder != nil })
+	switch n := w.dice.IntN(7); {
+	case n == 0:
 		w.now += 1000
 		w.send(nil, &boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})
-	case n == 3 && len(held) > 0:
+	case n == 1 && len(held) > 0:
 		w.crash(anyOf(w, held...).attempt)
 	default: // the attempt may have ended, and retention may have removed its item
 		a := anyOf(w, w.attempts[max(0, len(w.attempts)-10):]...)

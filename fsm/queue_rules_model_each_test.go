@@ -31,7 +31,8 @@ func TestNoGroupPassesItsLimitOrDelaysAnother(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkRules(t, seed, seen, (*ruleWalk).addGroups) })
 	}
 	for _, what := range []string{"passed a group at its running limit", "passed a group at its rate", "passed a group without budget",
-		"passed a group with a reserve", "own limits", "forgotten group", "replaced estimate", "nested turns"} {
+		"passed a group with a reserve", "own limits", "forgotten group", "replaced estimate", "nested turns",
+		"reset of all groups", "report during a change", "restore during a change", "grant after a change"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}
@@ -73,7 +74,7 @@ func (w *ruleWalk) eachStep() {
 			r.inherit(g)
 		}
 	}
-	switch n := w.dice.IntN(5); {
+	switch n := w.dice.IntN(6); {
 	case op.Inherit && w.dice.IntN(2) == 0:
 	case n == 0:
 		limits.running = new(scale * anyOf(w, 0, 1, 2))
@@ -84,6 +85,13 @@ func (w *ruleWalk) eachStep() {
 	case n == 2 && g == nil:
 		limits.cents = nil
 		op.Budgets = []*boardpb.QueueBudget{{Name: "usd", PerMs: r.each.perMs}}
+	case n == 3 && g == nil && limits.cents != nil:
+		op.ResetBudgets = []*boardpb.QueueBudget{{Name: "usd", PerMs: r.each.perMs}}
+		for _, g := range r.each.groups {
+			clear(g.budget.rises)
+			clear(g.budget.charges)
+		}
+		w.seen["reset of all groups"]++
 	default:
 		spent := w.spent(cmp.Or(cmp.Or(g, r.each.groups[0]).budget, &walkBudget{}))
 		limits.cents, limits.perJob = new(spent+scale*anyOf(w, 40, 120, 900)), new(anyOf(w, 0, 10, 40, 120))
@@ -94,7 +102,38 @@ func (w *ruleWalk) eachStep() {
 		r.inherit(g)
 	}
 	w.setTurns(r)
+	if g == nil && w.dice.IntN(3) > 0 {
+		w.limitWork(1) // an entry then reaches one group
+	}
 	w.send(w.workers[0], &boardpb.Command{Op: &boardpb.Command_QueueSet{QueueSet: op}})
+	w.finishChange()
+}
+
+func (w *ruleWalk) limitWork(units int) {
+	machineOf(w.fsm).state.Budget().Limit = units
+	if w.twin != nil {
+		machineOf(w.twin).state.Budget().Limit = units
+	}
+}
+
+// finishChange lets jobs report and crash, and time pass, while new default limits are on their way to the groups.
+func (w *ruleWalk) finishChange() {
+	for w.board().Unsettled() {
+		switch n, waiting := w.dice.IntN(8), len(w.waiting()); {
+		case n == 0:
+			w.twin = w.restored()
+			w.limitWork(1)
+			w.seen["restore during a change"]++
+		case n < 3 && len(w.attempts) > 0:
+			w.spendStep()
+			w.seen["report during a change"]++
+		default:
+			if w.send(nil, tickCommand()); len(w.waiting()) < waiting {
+				w.seen["grant after a change"]++
+			}
+		}
+	}
+	w.limitWork(0)
 }
 
 // inherit works out the limits of a group.
@@ -164,7 +203,8 @@ func (w *ruleWalk) countGrant(item *walkItem) {
 func (w *ruleWalk) checkGroups(c *boardpb.Command) {
 	b := w.board()
 	for _, r := range b.RuleStates() {
-		if (r.Each != nil) != w.rules[r.Pattern].limitsGroups() {
+		isChanging := r.Each.GetChange() != nil
+		if !isChanging && (r.Each != nil) != w.rules[r.Pattern].limitsGroups() {
 			w.t.Fatalf("after %v, %s has the limits %v for each group", c, r.Pattern, r.Each)
 		}
 		if r.Each == nil {
@@ -176,7 +216,7 @@ func (w *ruleWalk) checkGroups(c *boardpb.Command) {
 				want = append(want, g.name)
 			}
 		}
-		if got := b.GroupNames(r, "", 10, func(string) bool { return true }); !slices.Equal(got, want) {
+		if got := b.GroupNames(r, "", 10, func(string) bool { return true }); !isChanging && !slices.Equal(got, want) {
 			w.t.Fatalf("after %v, %s has the groups %v, want %v", c, r.Pattern, got, want)
 		}
 	}

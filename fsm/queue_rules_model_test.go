@@ -238,7 +238,7 @@ func (w *ruleWalk) send(from *walkWorker, c *boardpb.Command) {
 		return true
 	})
 	for _, worker := range w.waiting() {
-		if may, _ := w.mayGet(worker, nil); !may {
+		if may, _ := w.mayGet(worker, nil); !may && !w.board().Unsettled() {
 			w.t.Fatalf("after %v, %+v waits although it could have an item", c, worker)
 		}
 	}

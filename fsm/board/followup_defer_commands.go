@@ -56,6 +56,8 @@ func ReadsStatuses(x *state.Txn) (reads bool) {
 				isItemOrAwaited := l.GetPosted() || x.AwaitedByName(key)
 				return isItemOrAwaited && (l == nil || !callerOf(x).holds(l))
 			})
+		case *boardpb.QueueSet: // a rule has room for only one change that is on its way to the groups
+			reads = x.ChangesGroups(o.GetPattern())
 		case *boardpb.Delete: // of an item, or of a key that holds the partial work of an item
 			reads = reads || x.Lease(o.GetKey()).GetPosted() || x.Key(o.GetKey()).NewestHeader().GetForClaim() != nil
 		}

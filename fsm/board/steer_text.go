@@ -51,6 +51,8 @@ func explainSteering(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("the board has %d queue rules, which is the limit", r.Limit), "lift one that is no longer needed; {queue-list} shows them"
 	case r.Code == boardpb.Code_CODE_TOO_LARGE && r.Field == boardpb.FieldBudget:
 		return fmt.Sprintf("%s would have %d budgets, and a rule has at most %d", r.Key, r.Got, r.Limit), "remove one; {queue-list} shows them"
+	case r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == boardpb.FieldBudget && r.Got > 0:
+		return "an operator has set a budget for a group of " + r.Key + ", so only an operator may reset all groups", "ask an operator, or reset one group at a time"
 	case r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == boardpb.FieldBudget:
 		return "an operator set this budget of " + r.Key + ", so only an operator may change or remove it", "ask an operator"
 	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == budgettext.FieldPerJob:

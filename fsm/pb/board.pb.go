@@ -1449,7 +1449,7 @@ func (x Lineage_Withdrawn) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Lineage_Withdrawn.Descriptor instead.
 func (Lineage_Withdrawn) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111, 0}
 }
 
 type FollowUp_Kind int32
@@ -1483,6 +1483,7 @@ const (
 	FollowUp_KIND_EARLY       FollowUp_Kind = 24 // outdate the items after a pattern that began before a job had posted all its children
 	FollowUp_KIND_PIECES      FollowUp_Kind = 25 // reset and drop the pieces of an item that no longer count
 	FollowUp_KIND_ERASING     FollowUp_Kind = 26 // nothing: it ends after those of an erasure's step, and needs has that erasure's patterns
+	FollowUp_KIND_GROUPS      FollowUp_Kind = 27 // take new default limits to the groups of a rule, or empty their windows on a closed board
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1515,6 +1516,7 @@ var (
 		24: "KIND_EARLY",
 		25: "KIND_PIECES",
 		26: "KIND_ERASING",
+		27: "KIND_GROUPS",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1544,6 +1546,7 @@ var (
 		"KIND_EARLY":       24,
 		"KIND_PIECES":      25,
 		"KIND_ERASING":     26,
+		"KIND_GROUPS":      27,
 	}
 )
 
@@ -1571,7 +1574,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -8440,7 +8443,8 @@ type QueueRule struct {
 	// These are only in the rule of one group, whose pattern has the group's name in place of the first star.
 	EachOf        string     `protobuf:"bytes,15,opt,name=each_of,json=eachOf,proto3" json:"each_of,omitempty"` // the pattern of the rule with each
 	Group         string     `protobuf:"bytes,16,opt,name=group,proto3" json:"group,omitempty"`
-	Own           *OwnLimits `protobuf:"bytes,17,opt,name=own,proto3" json:"own,omitempty"` // absent if it follows the default in everything; it then has no set_rev and no reason
+	Own           *OwnLimits `protobuf:"bytes,17,opt,name=own,proto3" json:"own,omitempty"`                         // absent if it follows the default in everything; it then has no set_rev and no reason
+	EachRev       uint64     `protobuf:"varint,18,opt,name=each_rev,json=eachRev,proto3" json:"each_rev,omitempty"` // the set_rev that the rule with each had when its EachChange last rewrote this record
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8594,16 +8598,25 @@ func (x *QueueRule) GetOwn() *OwnLimits {
 	return nil
 }
 
+func (x *QueueRule) GetEachRev() uint64 {
+	if x != nil {
+		return x.EachRev
+	}
+	return 0
+}
+
 // EachLimits apply to each group of a rule apart. A group is the keys that share the segment at the pattern's first star (feature level 7).
 type EachLimits struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	MaxRunning      uint32                 `protobuf:"varint,1,opt,name=max_running,json=maxRunning,proto3" json:"max_running,omitempty"`
-	Rate            *Rate                  `protobuf:"bytes,2,opt,name=rate,proto3" json:"rate,omitempty"`
-	Budgets         []*Spending            `protobuf:"bytes,3,rep,name=budgets,proto3" json:"budgets,omitempty"`                                         // without sums, but they count the unreported jobs of all groups
-	Overrides       uint64                 `protobuf:"varint,4,opt,name=overrides,proto3" json:"overrides,omitempty"`                                    // how many groups have limits of their own
-	BudgetOverrides uint64                 `protobuf:"varint,5,opt,name=budget_overrides,json=budgetOverrides,proto3" json:"budget_overrides,omitempty"` // and how many of those have OwnLimits.budgets
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	MaxRunning        uint32                 `protobuf:"varint,1,opt,name=max_running,json=maxRunning,proto3" json:"max_running,omitempty"`
+	Rate              *Rate                  `protobuf:"bytes,2,opt,name=rate,proto3" json:"rate,omitempty"`
+	Budgets           []*Spending            `protobuf:"bytes,3,rep,name=budgets,proto3" json:"budgets,omitempty"`                                               // without sums, but they count the unreported jobs of all groups
+	Overrides         uint64                 `protobuf:"varint,4,opt,name=overrides,proto3" json:"overrides,omitempty"`                                          // how many groups have limits of their own
+	BudgetOverrides   uint64                 `protobuf:"varint,5,opt,name=budget_overrides,json=budgetOverrides,proto3" json:"budget_overrides,omitempty"`       // and how many of those have OwnLimits.budgets
+	OperatorOverrides uint64                 `protobuf:"varint,6,opt,name=operator_overrides,json=operatorOverrides,proto3" json:"operator_overrides,omitempty"` // and how many of those have one that an operator has set
+	Change            *EachChange            `protobuf:"bytes,7,opt,name=change,proto3" json:"change,omitempty"`                                                 // absent once these limits have reached all groups
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *EachLimits) Reset() {
@@ -8671,6 +8684,97 @@ func (x *EachLimits) GetBudgetOverrides() uint64 {
 	return 0
 }
 
+func (x *EachLimits) GetOperatorOverrides() uint64 {
+	if x != nil {
+		return x.OperatorOverrides
+	}
+	return 0
+}
+
+func (x *EachLimits) GetChange() *EachChange {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+// EachChange is a change of a rule's default limits on its way to the groups.
+type EachChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	MaxRunning    uint32                 `protobuf:"varint,1,opt,name=max_running,json=maxRunning,proto3" json:"max_running,omitempty"` // these three are the default limits before it
+	Rate          *Rate                  `protobuf:"bytes,2,opt,name=rate,proto3" json:"rate,omitempty"`
+	Budgets       []*Spending            `protobuf:"bytes,3,rep,name=budgets,proto3" json:"budgets,omitempty"`
+	Resets        []*BudgetName          `protobuf:"bytes,4,rep,name=resets,proto3" json:"resets,omitempty"`                        // the budgets whose sums it sets to 0
+	HoldsFrom     string                 `protobuf:"bytes,5,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"` // the groups whose keys sort below this are held back by the new limits, and the others by the old
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EachChange) Reset() {
+	*x = EachChange{}
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EachChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EachChange) ProtoMessage() {}
+
+func (x *EachChange) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EachChange.ProtoReflect.Descriptor instead.
+func (*EachChange) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *EachChange) GetMaxRunning() uint32 {
+	if x != nil {
+		return x.MaxRunning
+	}
+	return 0
+}
+
+func (x *EachChange) GetRate() *Rate {
+	if x != nil {
+		return x.Rate
+	}
+	return nil
+}
+
+func (x *EachChange) GetBudgets() []*Spending {
+	if x != nil {
+		return x.Budgets
+	}
+	return nil
+}
+
+func (x *EachChange) GetResets() []*BudgetName {
+	if x != nil {
+		return x.Resets
+	}
+	return nil
+}
+
+func (x *EachChange) GetHoldsFrom() string {
+	if x != nil {
+		return x.HoldsFrom
+	}
+	return ""
+}
+
 // QueueBudget stops the grants of a rule once its attempts have reported so much of a count.
 //
 // A report has the totals of an attempt. While a key has a budget for a count, that total only rises: a report of
@@ -8695,7 +8799,7 @@ type QueueBudget struct {
 
 func (x *QueueBudget) Reset() {
 	*x = QueueBudget{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8707,7 +8811,7 @@ func (x *QueueBudget) String() string {
 func (*QueueBudget) ProtoMessage() {}
 
 func (x *QueueBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8720,7 +8824,7 @@ func (x *QueueBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueBudget.ProtoReflect.Descriptor instead.
 func (*QueueBudget) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *QueueBudget) GetName() string {
@@ -8771,7 +8875,7 @@ type Spending struct {
 
 func (x *Spending) Reset() {
 	*x = Spending{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8783,7 +8887,7 @@ func (x *Spending) String() string {
 func (*Spending) ProtoMessage() {}
 
 func (x *Spending) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8796,7 +8900,7 @@ func (x *Spending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spending.ProtoReflect.Descriptor instead.
 func (*Spending) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Spending) GetBudget() *QueueBudget {
@@ -8927,7 +9031,7 @@ type Spent struct {
 
 func (x *Spent) Reset() {
 	*x = Spent{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8939,7 +9043,7 @@ func (x *Spent) String() string {
 func (*Spent) ProtoMessage() {}
 
 func (x *Spent) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8952,7 +9056,7 @@ func (x *Spent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spent.ProtoReflect.Descriptor instead.
 func (*Spent) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Spent) GetTMs() int64 {
@@ -9008,7 +9112,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9020,7 +9124,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9033,7 +9137,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Grants) GetTMs() int64 {
@@ -9065,7 +9169,7 @@ type Retried struct {
 
 func (x *Retried) Reset() {
 	*x = Retried{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9077,7 +9181,7 @@ func (x *Retried) String() string {
 func (*Retried) ProtoMessage() {}
 
 func (x *Retried) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9090,7 +9194,7 @@ func (x *Retried) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retried.ProtoReflect.Descriptor instead.
 func (*Retried) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Retried) GetBy() string {
@@ -9155,7 +9259,7 @@ type TriggerAdd struct {
 
 func (x *TriggerAdd) Reset() {
 	*x = TriggerAdd{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9167,7 +9271,7 @@ func (x *TriggerAdd) String() string {
 func (*TriggerAdd) ProtoMessage() {}
 
 func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9180,7 +9284,7 @@ func (x *TriggerAdd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerAdd.ProtoReflect.Descriptor instead.
 func (*TriggerAdd) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *TriggerAdd) GetName() string {
@@ -9256,7 +9360,7 @@ type TriggerRemove struct {
 
 func (x *TriggerRemove) Reset() {
 	*x = TriggerRemove{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9268,7 +9372,7 @@ func (x *TriggerRemove) String() string {
 func (*TriggerRemove) ProtoMessage() {}
 
 func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9281,7 +9385,7 @@ func (x *TriggerRemove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerRemove.ProtoReflect.Descriptor instead.
 func (*TriggerRemove) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *TriggerRemove) GetName() string {
@@ -9320,7 +9424,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9332,7 +9436,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9345,7 +9449,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Trigger) GetName() string {
@@ -9493,7 +9597,7 @@ type Stall struct {
 
 func (x *Stall) Reset() {
 	*x = Stall{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9505,7 +9609,7 @@ func (x *Stall) String() string {
 func (*Stall) ProtoMessage() {}
 
 func (x *Stall) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9518,7 +9622,7 @@ func (x *Stall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stall.ProtoReflect.Descriptor instead.
 func (*Stall) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Stall) GetSinceWallMs() int64 {
@@ -9598,7 +9702,7 @@ type StallNotices struct {
 
 func (x *StallNotices) Reset() {
 	*x = StallNotices{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9610,7 +9714,7 @@ func (x *StallNotices) String() string {
 func (*StallNotices) ProtoMessage() {}
 
 func (x *StallNotices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9623,7 +9727,7 @@ func (x *StallNotices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StallNotices.ProtoReflect.Descriptor instead.
 func (*StallNotices) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *StallNotices) GetCauses() []string {
@@ -9683,7 +9787,7 @@ type Firing struct {
 
 func (x *Firing) Reset() {
 	*x = Firing{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9695,7 +9799,7 @@ func (x *Firing) String() string {
 func (*Firing) ProtoMessage() {}
 
 func (x *Firing) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9708,7 +9812,7 @@ func (x *Firing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Firing.ProtoReflect.Descriptor instead.
 func (*Firing) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Firing) GetRev() uint64 {
@@ -9819,7 +9923,7 @@ type LockPaths struct {
 
 func (x *LockPaths) Reset() {
 	*x = LockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9831,7 +9935,7 @@ func (x *LockPaths) String() string {
 func (*LockPaths) ProtoMessage() {}
 
 func (x *LockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9844,7 +9948,7 @@ func (x *LockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
 func (*LockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *LockPaths) GetPaths() []string {
@@ -9889,7 +9993,7 @@ type UnlockPaths struct {
 
 func (x *UnlockPaths) Reset() {
 	*x = UnlockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9901,7 +10005,7 @@ func (x *UnlockPaths) String() string {
 func (*UnlockPaths) ProtoMessage() {}
 
 func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9914,7 +10018,7 @@ func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
 func (*UnlockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *UnlockPaths) GetPaths() []string {
@@ -9958,7 +10062,7 @@ type PathLock struct {
 
 func (x *PathLock) Reset() {
 	*x = PathLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9970,7 +10074,7 @@ func (x *PathLock) String() string {
 func (*PathLock) ProtoMessage() {}
 
 func (x *PathLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9983,7 +10087,7 @@ func (x *PathLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
 func (*PathLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PathLock) GetPath() string {
@@ -10073,7 +10177,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10085,7 +10189,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10098,7 +10202,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -10121,7 +10225,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10133,7 +10237,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10146,7 +10250,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -10194,7 +10298,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10206,7 +10310,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10219,7 +10323,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -10246,7 +10350,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10258,7 +10362,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10271,7 +10375,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -10298,7 +10402,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10310,7 +10414,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10323,7 +10427,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -10351,7 +10455,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10363,7 +10467,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10376,7 +10480,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -10410,7 +10514,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10422,7 +10526,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10435,7 +10539,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -10471,7 +10575,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10483,7 +10587,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10496,7 +10600,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -10574,7 +10678,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10586,7 +10690,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10599,7 +10703,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -10639,7 +10743,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10651,7 +10755,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10664,7 +10768,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -10688,7 +10792,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10700,7 +10804,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10713,7 +10817,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -10771,7 +10875,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10783,7 +10887,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10796,7 +10900,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -10857,7 +10961,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10869,7 +10973,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10882,7 +10986,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Phase) GetId() string {
@@ -11045,7 +11149,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11057,7 +11161,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11070,7 +11174,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -11179,7 +11283,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11191,7 +11295,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11204,7 +11308,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -11370,7 +11474,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11382,7 +11486,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11395,7 +11499,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -11505,7 +11609,7 @@ type ExpirySweep struct {
 
 func (x *ExpirySweep) Reset() {
 	*x = ExpirySweep{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11517,7 +11621,7 @@ func (x *ExpirySweep) String() string {
 func (*ExpirySweep) ProtoMessage() {}
 
 func (x *ExpirySweep) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11530,7 +11634,7 @@ func (x *ExpirySweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpirySweep.ProtoReflect.Descriptor instead.
 func (*ExpirySweep) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ExpirySweep) GetBeganWallMs() int64 {
@@ -11604,7 +11708,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11616,7 +11720,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11629,7 +11733,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -11796,7 +11900,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11808,7 +11912,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11821,7 +11925,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Entry) GetKey() string {
@@ -12018,7 +12122,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12030,7 +12134,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12043,7 +12147,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -12128,7 +12232,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12140,7 +12244,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12153,7 +12257,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Readers) GetRef() string {
@@ -12193,7 +12297,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12205,7 +12309,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12218,7 +12322,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -12289,7 +12393,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12301,7 +12405,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12314,7 +12418,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -12354,7 +12458,7 @@ type InputNotes struct {
 
 func (x *InputNotes) Reset() {
 	*x = InputNotes{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12366,7 +12470,7 @@ func (x *InputNotes) String() string {
 func (*InputNotes) ProtoMessage() {}
 
 func (x *InputNotes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12379,7 +12483,7 @@ func (x *InputNotes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputNotes.ProtoReflect.Descriptor instead.
 func (*InputNotes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *InputNotes) GetMarks() []*Mark {
@@ -12445,7 +12549,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12457,7 +12561,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12470,7 +12574,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Mark) GetRef() string {
@@ -12535,7 +12639,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12547,7 +12651,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12560,7 +12664,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Previous) GetOwner() string {
@@ -12755,7 +12859,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12767,7 +12871,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12780,7 +12884,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Lease) GetKey() string {
@@ -13257,7 +13361,7 @@ type Rounds struct {
 
 func (x *Rounds) Reset() {
 	*x = Rounds{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13269,7 +13373,7 @@ func (x *Rounds) String() string {
 func (*Rounds) ProtoMessage() {}
 
 func (x *Rounds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13282,7 +13386,7 @@ func (x *Rounds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rounds.ProtoReflect.Descriptor instead.
 func (*Rounds) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Rounds) GetCount() uint32 {
@@ -13349,7 +13453,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13361,7 +13465,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13374,7 +13478,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Lineage) GetEvent() TriggerEvent {
@@ -13606,7 +13710,7 @@ type InputGaps struct {
 
 func (x *InputGaps) Reset() {
 	*x = InputGaps{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13618,7 +13722,7 @@ func (x *InputGaps) String() string {
 func (*InputGaps) ProtoMessage() {}
 
 func (x *InputGaps) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13631,7 +13735,7 @@ func (x *InputGaps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputGaps.ProtoReflect.Descriptor instead.
 func (*InputGaps) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *InputGaps) GetGone() uint64 {
@@ -13697,7 +13801,7 @@ type PatternRuns struct {
 
 func (x *PatternRuns) Reset() {
 	*x = PatternRuns{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13709,7 +13813,7 @@ func (x *PatternRuns) String() string {
 func (*PatternRuns) ProtoMessage() {}
 
 func (x *PatternRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13722,7 +13826,7 @@ func (x *PatternRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRuns.ProtoReflect.Descriptor instead.
 func (*PatternRuns) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PatternRuns) GetPattern() string {
@@ -13769,7 +13873,7 @@ type PatternRun struct {
 
 func (x *PatternRun) Reset() {
 	*x = PatternRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13781,7 +13885,7 @@ func (x *PatternRun) String() string {
 func (*PatternRun) ProtoMessage() {}
 
 func (x *PatternRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13794,7 +13898,7 @@ func (x *PatternRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRun.ProtoReflect.Descriptor instead.
 func (*PatternRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *PatternRun) GetFromPos() uint64 {
@@ -13868,7 +13972,7 @@ type Ancestry struct {
 
 func (x *Ancestry) Reset() {
 	*x = Ancestry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13880,7 +13984,7 @@ func (x *Ancestry) String() string {
 func (*Ancestry) ProtoMessage() {}
 
 func (x *Ancestry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13893,7 +13997,7 @@ func (x *Ancestry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestry.ProtoReflect.Descriptor instead.
 func (*Ancestry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Ancestry) GetRef() string {
@@ -13948,7 +14052,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13960,7 +14064,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13973,7 +14077,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Ended) GetKey() string {
@@ -14063,7 +14167,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14075,7 +14179,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14088,7 +14192,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Loop) GetId() string {
@@ -14277,7 +14381,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14289,7 +14393,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14302,7 +14406,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -14444,7 +14548,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14456,7 +14560,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14469,7 +14573,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Kept) GetId() string {
@@ -14634,7 +14738,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14646,7 +14750,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14659,7 +14763,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -14871,7 +14975,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14883,7 +14987,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14896,7 +15000,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Node) GetId() string {
@@ -14996,7 +15100,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15008,7 +15112,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15021,7 +15125,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -15087,7 +15191,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15099,7 +15203,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15112,7 +15216,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -15267,7 +15371,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15279,7 +15383,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15292,7 +15396,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -15433,7 +15537,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15445,7 +15549,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15458,7 +15562,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Usage) GetPattern() string {
@@ -15539,7 +15643,7 @@ type DaySeries struct {
 
 func (x *DaySeries) Reset() {
 	*x = DaySeries{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15551,7 +15655,7 @@ func (x *DaySeries) String() string {
 func (*DaySeries) ProtoMessage() {}
 
 func (x *DaySeries) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15564,7 +15668,7 @@ func (x *DaySeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaySeries.ProtoReflect.Descriptor instead.
 func (*DaySeries) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *DaySeries) GetPattern() string {
@@ -15621,7 +15725,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15633,7 +15737,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15646,7 +15750,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -15681,7 +15785,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15693,7 +15797,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15706,7 +15810,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -15741,7 +15845,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15753,7 +15857,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15766,7 +15870,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -15840,7 +15944,7 @@ type FollowUp struct {
 	UntilTMs   int64                  `protobuf:"varint,10,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"`            // steering: hooks must see that step, so the board waits until then for its caller to send it
 	// Feature level 5.
 	Recheck       bool      `protobuf:"varint,11,opt,name=recheck,proto3" json:"recheck,omitempty"`                         // followers: each of them also looks for a feeder. feeder: when all have, they look once more
-	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`                               // outdated, feeder: the pass that from belongs to
+	Pass          uint32    `protobuf:"varint,12,opt,name=pass,proto3" json:"pass,omitempty"`                               // outdated, feeder, groups: the pass that from belongs to
 	Made          *Previous `protobuf:"bytes,13,opt,name=made,proto3" json:"made,omitempty"`                                // outdated: the generation and the end of the attempt that made the result
 	PassedOver    uint64    `protobuf:"varint,14,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"` // feeder: the parked, paused and stuck ones so far
 	OwedBytes     uint64    `protobuf:"varint,15,opt,name=owed_bytes,json=owedBytes,proto3" json:"owed_bytes,omitempty"`    // feature level 7. awaited: room that is set aside for the records it has yet to store
@@ -15856,7 +15960,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15868,7 +15972,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15881,7 +15985,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -16046,7 +16150,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16058,7 +16162,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16071,7 +16175,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Steered) GetId() string {
@@ -16135,7 +16239,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16147,7 +16251,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16160,7 +16264,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -16328,7 +16432,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16340,7 +16444,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16353,7 +16457,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -16951,7 +17055,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16963,7 +17067,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16976,7 +17080,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -17124,7 +17228,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17136,7 +17240,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17149,7 +17253,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Need) GetKey() string {
@@ -17184,7 +17288,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17196,7 +17300,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17209,7 +17313,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -17247,7 +17351,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17259,7 +17363,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17272,7 +17376,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -17349,7 +17453,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17361,7 +17465,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17374,7 +17478,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *BoardHead) GetName() string {
@@ -17603,7 +17707,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17615,7 +17719,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17628,7 +17732,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Execution) GetId() string {
@@ -17693,7 +17797,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17705,7 +17809,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17718,7 +17822,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -17777,7 +17881,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17789,7 +17893,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17802,7 +17906,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -17951,7 +18055,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17963,7 +18067,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17976,7 +18080,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -18018,7 +18122,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18030,7 +18134,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18043,7 +18147,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -18071,7 +18175,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18083,7 +18187,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[143]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18096,7 +18200,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -18189,7 +18293,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18201,7 +18305,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[144]
+	mi := &file_fsm_pb_board_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18214,7 +18318,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -19096,7 +19200,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[145]
+	mi := &file_fsm_pb_board_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19108,7 +19212,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[145]
+	mi := &file_fsm_pb_board_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19121,7 +19225,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{145}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Job) GetId() uint64 {
@@ -19165,7 +19269,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[146]
+	mi := &file_fsm_pb_board_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19177,7 +19281,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[146]
+	mi := &file_fsm_pb_board_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19190,7 +19294,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{146}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Floor) GetKey() string {
@@ -19225,7 +19329,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[147]
+	mi := &file_fsm_pb_board_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19237,7 +19341,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[147]
+	mi := &file_fsm_pb_board_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19250,7 +19354,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{147}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -19279,7 +19383,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[148]
+	mi := &file_fsm_pb_board_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19291,7 +19395,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[148]
+	mi := &file_fsm_pb_board_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19304,7 +19408,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{148}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -19945,7 +20049,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\v_if_version\"3\n" +
 	"\x04Rate\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x15\n" +
-	"\x06per_ms\x18\x02 \x01(\x03R\x05perMs\"\xb4\x04\n" +
+	"\x06per_ms\x18\x02 \x01(\x03R\x05perMs\"\xcf\x04\n" +
 	"\tQueueRule\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x1f\n" +
@@ -19965,7 +20069,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04each\x18\x0e \x01(\v2\x1e.raftboard.board.v1.EachLimitsR\x04each\x12\x17\n" +
 	"\aeach_of\x18\x0f \x01(\tR\x06eachOf\x12\x14\n" +
 	"\x05group\x18\x10 \x01(\tR\x05group\x12/\n" +
-	"\x03own\x18\x11 \x01(\v2\x1d.raftboard.board.v1.OwnLimitsR\x03own\"\xdc\x01\n" +
+	"\x03own\x18\x11 \x01(\v2\x1d.raftboard.board.v1.OwnLimitsR\x03own\x12\x19\n" +
+	"\beach_rev\x18\x12 \x01(\x04R\aeachRev\"\xc3\x02\n" +
 	"\n" +
 	"EachLimits\x12\x1f\n" +
 	"\vmax_running\x18\x01 \x01(\rR\n" +
@@ -19973,7 +20078,18 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04rate\x18\x02 \x01(\v2\x18.raftboard.board.v1.RateR\x04rate\x126\n" +
 	"\abudgets\x18\x03 \x03(\v2\x1c.raftboard.board.v1.SpendingR\abudgets\x12\x1c\n" +
 	"\toverrides\x18\x04 \x01(\x04R\toverrides\x12)\n" +
-	"\x10budget_overrides\x18\x05 \x01(\x04R\x0fbudgetOverrides\"]\n" +
+	"\x10budget_overrides\x18\x05 \x01(\x04R\x0fbudgetOverrides\x12-\n" +
+	"\x12operator_overrides\x18\x06 \x01(\x04R\x11operatorOverrides\x126\n" +
+	"\x06change\x18\a \x01(\v2\x1e.raftboard.board.v1.EachChangeR\x06change\"\xea\x01\n" +
+	"\n" +
+	"EachChange\x12\x1f\n" +
+	"\vmax_running\x18\x01 \x01(\rR\n" +
+	"maxRunning\x12,\n" +
+	"\x04rate\x18\x02 \x01(\v2\x18.raftboard.board.v1.RateR\x04rate\x126\n" +
+	"\abudgets\x18\x03 \x03(\v2\x1c.raftboard.board.v1.SpendingR\abudgets\x126\n" +
+	"\x06resets\x18\x04 \x03(\v2\x1e.raftboard.board.v1.BudgetNameR\x06resets\x12\x1d\n" +
+	"\n" +
+	"holds_from\x18\x05 \x01(\tR\tholdsFrom\"]\n" +
 	"\vQueueBudget\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\x05limit\x18\x02 \x01(\x01H\x00R\x05limit\x88\x01\x01\x12\x15\n" +
@@ -20800,7 +20916,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"unfinished\x18\a \x01(\x04R\n" +
 	"unfinished\x12\x1f\n" +
 	"\vremoved_pos\x18\b \x01(\x04R\n" +
-	"removedPos\"\xf8\b\n" +
+	"removedPos\"\x89\t\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -20831,7 +20947,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"parent_sum\x18\x14 \x01(\x04R\tparentSum\x12\x1d\n" +
 	"\n" +
-	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\xe7\x03\n" +
+	"parent_pos\x18\x15 \x01(\x04R\tparentPos\"\xf8\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -20865,7 +20981,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"KIND_EARLY\x10\x18\x12\x0f\n" +
 	"\vKIND_PIECES\x10\x19\x12\x10\n" +
-	"\fKIND_ERASING\x10\x1a\"\x9a\x01\n" +
+	"\fKIND_ERASING\x10\x1a\x12\x0f\n" +
+	"\vKIND_GROUPS\x10\x1b\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +
@@ -21468,7 +21585,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 19)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 150)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -21557,168 +21674,170 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Rate)(nil),             // 84: raftboard.board.v1.Rate
 	(*QueueRule)(nil),        // 85: raftboard.board.v1.QueueRule
 	(*EachLimits)(nil),       // 86: raftboard.board.v1.EachLimits
-	(*QueueBudget)(nil),      // 87: raftboard.board.v1.QueueBudget
-	(*Spending)(nil),         // 88: raftboard.board.v1.Spending
-	(*Spent)(nil),            // 89: raftboard.board.v1.Spent
-	(*Grants)(nil),           // 90: raftboard.board.v1.Grants
-	(*Retried)(nil),          // 91: raftboard.board.v1.Retried
-	(*TriggerAdd)(nil),       // 92: raftboard.board.v1.TriggerAdd
-	(*TriggerRemove)(nil),    // 93: raftboard.board.v1.TriggerRemove
-	(*Trigger)(nil),          // 94: raftboard.board.v1.Trigger
-	(*Stall)(nil),            // 95: raftboard.board.v1.Stall
-	(*StallNotices)(nil),     // 96: raftboard.board.v1.StallNotices
-	(*Firing)(nil),           // 97: raftboard.board.v1.Firing
-	(*LockPaths)(nil),        // 98: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 99: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 100: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 101: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 102: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 103: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 104: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 105: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 106: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 107: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 108: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 109: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 110: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 111: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 112: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 113: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 114: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 115: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 116: raftboard.board.v1.Namespace
-	(*ExpirySweep)(nil),      // 117: raftboard.board.v1.ExpirySweep
-	(*BoardSettings)(nil),    // 118: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 119: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 120: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 121: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 122: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 123: raftboard.board.v1.ReadPair
-	(*InputNotes)(nil),       // 124: raftboard.board.v1.InputNotes
-	(*Mark)(nil),             // 125: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 126: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 127: raftboard.board.v1.Lease
-	(*Rounds)(nil),           // 128: raftboard.board.v1.Rounds
-	(*Lineage)(nil),          // 129: raftboard.board.v1.Lineage
-	(*InputGaps)(nil),        // 130: raftboard.board.v1.InputGaps
-	(*PatternRuns)(nil),      // 131: raftboard.board.v1.PatternRuns
-	(*PatternRun)(nil),       // 132: raftboard.board.v1.PatternRun
-	(*Ancestry)(nil),         // 133: raftboard.board.v1.Ancestry
-	(*Ended)(nil),            // 134: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 135: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 136: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 137: raftboard.board.v1.Kept
-	(*Event)(nil),            // 138: raftboard.board.v1.Event
-	(*Node)(nil),             // 139: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 140: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 141: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 142: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 143: raftboard.board.v1.Usage
-	(*DaySeries)(nil),        // 144: raftboard.board.v1.DaySeries
-	(*Removed)(nil),          // 145: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 146: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 147: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 148: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 149: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 150: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 151: raftboard.board.v1.Result
-	(*Tally)(nil),            // 152: raftboard.board.v1.Tally
-	(*Need)(nil),             // 153: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 154: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 155: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 156: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 157: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 158: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 159: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 160: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 161: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 162: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 163: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 164: raftboard.board.v1.Job
-	(*Floor)(nil),            // 165: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 166: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 167: raftboard.board.v1.Wording
-	(*JobRights)(nil),        // 168: raftboard.board.v1.JobRights
-	(*Report)(nil),           // 169: raftboard.board.v1.Report
-	(*Stripped)(nil),         // 170: raftboard.board.v1.Stripped
-	(*Post)(nil),             // 171: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 172: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 173: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 174: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 175: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 176: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 177: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 178: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 179: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 180: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 181: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 182: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 183: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 184: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 185: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 186: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 187: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 188: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 189: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 190: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 191: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 192: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 193: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 194: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 195: raftboard.board.v1.AttachmentSweep
-	(*StoreSteps)(nil),       // 196: raftboard.board.v1.StoreSteps
-	(*AddCounts)(nil),        // 197: raftboard.board.v1.AddCounts
-	(*ScheduleDue)(nil),      // 198: raftboard.board.v1.ScheduleDue
-	(*WaitFor)(nil),          // 199: raftboard.board.v1.WaitFor
-	(*RepeatChildren)(nil),   // 200: raftboard.board.v1.RepeatChildren
-	(*LendBudget)(nil),       // 201: raftboard.board.v1.LendBudget
-	(*Erase)(nil),            // 202: raftboard.board.v1.Erase
-	(*Scrub)(nil),            // 203: raftboard.board.v1.Scrub
-	(*ScopeLease)(nil),       // 204: raftboard.board.v1.ScopeLease
-	(*Emit)(nil),             // 205: raftboard.board.v1.Emit
-	(*Process)(nil),          // 206: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 207: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 208: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 209: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 210: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 211: raftboard.board.v1.Count
-	(*OwnLimits)(nil),        // 212: raftboard.board.v1.OwnLimits
-	(*Schedule)(nil),         // 213: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 214: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 215: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 216: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 217: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 218: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 219: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 220: raftboard.board.v1.Watermark
-	(*File)(nil),             // 221: raftboard.board.v1.File
-	(*FileChange)(nil),       // 222: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 223: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 224: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 225: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 226: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 227: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 228: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 229: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 230: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 231: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 232: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 233: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 234: raftboard.board.v1.Awaited
-	(*AskedKeys)(nil),        // 235: raftboard.board.v1.AskedKeys
-	(*LeaseScope)(nil),       // 236: raftboard.board.v1.LeaseScope
-	(*StoredPiece)(nil),      // 237: raftboard.board.v1.StoredPiece
+	(*EachChange)(nil),       // 87: raftboard.board.v1.EachChange
+	(*QueueBudget)(nil),      // 88: raftboard.board.v1.QueueBudget
+	(*Spending)(nil),         // 89: raftboard.board.v1.Spending
+	(*Spent)(nil),            // 90: raftboard.board.v1.Spent
+	(*Grants)(nil),           // 91: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 92: raftboard.board.v1.Retried
+	(*TriggerAdd)(nil),       // 93: raftboard.board.v1.TriggerAdd
+	(*TriggerRemove)(nil),    // 94: raftboard.board.v1.TriggerRemove
+	(*Trigger)(nil),          // 95: raftboard.board.v1.Trigger
+	(*Stall)(nil),            // 96: raftboard.board.v1.Stall
+	(*StallNotices)(nil),     // 97: raftboard.board.v1.StallNotices
+	(*Firing)(nil),           // 98: raftboard.board.v1.Firing
+	(*LockPaths)(nil),        // 99: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 100: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 101: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 102: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 103: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 104: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 105: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 106: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 107: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 108: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 109: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 110: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 111: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 112: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 113: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 114: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 115: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 116: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 117: raftboard.board.v1.Namespace
+	(*ExpirySweep)(nil),      // 118: raftboard.board.v1.ExpirySweep
+	(*BoardSettings)(nil),    // 119: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 120: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 121: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 122: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 123: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 124: raftboard.board.v1.ReadPair
+	(*InputNotes)(nil),       // 125: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 126: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 127: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 128: raftboard.board.v1.Lease
+	(*Rounds)(nil),           // 129: raftboard.board.v1.Rounds
+	(*Lineage)(nil),          // 130: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 131: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 132: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 133: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 134: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 135: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 136: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 137: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 138: raftboard.board.v1.Kept
+	(*Event)(nil),            // 139: raftboard.board.v1.Event
+	(*Node)(nil),             // 140: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 141: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 142: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 143: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 144: raftboard.board.v1.Usage
+	(*DaySeries)(nil),        // 145: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 146: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 147: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 148: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 149: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 150: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 151: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 152: raftboard.board.v1.Result
+	(*Tally)(nil),            // 153: raftboard.board.v1.Tally
+	(*Need)(nil),             // 154: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 155: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 156: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 157: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 158: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 159: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 160: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 161: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 162: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 163: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 164: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 165: raftboard.board.v1.Job
+	(*Floor)(nil),            // 166: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 167: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 168: raftboard.board.v1.Wording
+	(*JobRights)(nil),        // 169: raftboard.board.v1.JobRights
+	(*Report)(nil),           // 170: raftboard.board.v1.Report
+	(*Stripped)(nil),         // 171: raftboard.board.v1.Stripped
+	(*Post)(nil),             // 172: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 173: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 174: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 175: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 176: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 177: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 178: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 179: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 180: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 181: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 182: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 183: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 184: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 185: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 186: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 187: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 188: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 189: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 190: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 191: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 192: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 193: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 194: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 195: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 196: raftboard.board.v1.AttachmentSweep
+	(*StoreSteps)(nil),       // 197: raftboard.board.v1.StoreSteps
+	(*AddCounts)(nil),        // 198: raftboard.board.v1.AddCounts
+	(*ScheduleDue)(nil),      // 199: raftboard.board.v1.ScheduleDue
+	(*WaitFor)(nil),          // 200: raftboard.board.v1.WaitFor
+	(*RepeatChildren)(nil),   // 201: raftboard.board.v1.RepeatChildren
+	(*LendBudget)(nil),       // 202: raftboard.board.v1.LendBudget
+	(*Erase)(nil),            // 203: raftboard.board.v1.Erase
+	(*Scrub)(nil),            // 204: raftboard.board.v1.Scrub
+	(*ScopeLease)(nil),       // 205: raftboard.board.v1.ScopeLease
+	(*Emit)(nil),             // 206: raftboard.board.v1.Emit
+	(*Process)(nil),          // 207: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 208: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 209: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 210: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 211: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 212: raftboard.board.v1.Count
+	(*OwnLimits)(nil),        // 213: raftboard.board.v1.OwnLimits
+	(*BudgetName)(nil),       // 214: raftboard.board.v1.BudgetName
+	(*Schedule)(nil),         // 215: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 216: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 217: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 218: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 219: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 220: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 221: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 222: raftboard.board.v1.Watermark
+	(*File)(nil),             // 223: raftboard.board.v1.File
+	(*FileChange)(nil),       // 224: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 225: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 226: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 227: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 228: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 229: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 230: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 231: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 232: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 233: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 234: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 235: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 236: raftboard.board.v1.Awaited
+	(*AskedKeys)(nil),        // 237: raftboard.board.v1.AskedKeys
+	(*LeaseScope)(nil),       // 238: raftboard.board.v1.LeaseScope
+	(*StoredPiece)(nil),      // 239: raftboard.board.v1.StoredPiece
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
-	168, // 1: raftboard.board.v1.Actor.job:type_name -> raftboard.board.v1.JobRights
+	169, // 1: raftboard.board.v1.Actor.job:type_name -> raftboard.board.v1.JobRights
 	0,   // 2: raftboard.board.v1.Credential.roles:type_name -> raftboard.board.v1.Role
 	21,  // 3: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
 	23,  // 4: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	19,  // 5: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	25,  // 6: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	169, // 7: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
-	170, // 8: raftboard.board.v1.Command.stripped:type_name -> raftboard.board.v1.Stripped
+	170, // 7: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	171, // 8: raftboard.board.v1.Command.stripped:type_name -> raftboard.board.v1.Stripped
 	24,  // 9: raftboard.board.v1.Command.trace:type_name -> raftboard.board.v1.TraceContext
 	26,  // 10: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
 	27,  // 11: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
@@ -21760,73 +21879,73 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	62,  // 47: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
 	72,  // 48: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
 	75,  // 49: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	101, // 50: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	105, // 51: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	106, // 52: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	107, // 53: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	108, // 54: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	109, // 55: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	110, // 56: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	111, // 57: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	112, // 58: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	171, // 59: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	172, // 60: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	173, // 61: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	174, // 62: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	175, // 63: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	176, // 64: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	177, // 65: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	178, // 66: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	179, // 67: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	180, // 68: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	181, // 69: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	182, // 70: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	183, // 71: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	184, // 72: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	185, // 73: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	186, // 74: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	187, // 75: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	188, // 76: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	189, // 77: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	102, // 50: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	106, // 51: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	107, // 52: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	108, // 53: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	109, // 54: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	110, // 55: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	111, // 56: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	112, // 57: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	113, // 58: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	172, // 59: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	173, // 60: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	174, // 61: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	175, // 62: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	176, // 63: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	177, // 64: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	178, // 65: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	179, // 66: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	180, // 67: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	181, // 68: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	182, // 69: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	183, // 70: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	184, // 71: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	185, // 72: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	186, // 73: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	187, // 74: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	188, // 75: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	189, // 76: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	190, // 77: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	78,  // 78: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	79,  // 79: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	80,  // 80: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	83,  // 81: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	98,  // 82: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	99,  // 83: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	190, // 84: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	99,  // 82: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	100, // 83: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	191, // 84: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	67,  // 85: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
-	92,  // 86: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
-	93,  // 87: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	169, // 88: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	191, // 89: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	192, // 90: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	193, // 91: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	194, // 92: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	195, // 93: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	196, // 94: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	197, // 95: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
-	198, // 96: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
-	199, // 97: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
-	200, // 98: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
-	201, // 99: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
-	202, // 100: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
-	203, // 101: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
-	204, // 102: raftboard.board.v1.Command.scope_lease:type_name -> raftboard.board.v1.ScopeLease
-	205, // 103: raftboard.board.v1.Command.emit:type_name -> raftboard.board.v1.Emit
-	139, // 104: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	93,  // 86: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
+	94,  // 87: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
+	170, // 88: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	192, // 89: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	193, // 90: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	194, // 91: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	195, // 92: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	196, // 93: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	197, // 94: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	198, // 95: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
+	199, // 96: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
+	200, // 97: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
+	201, // 98: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
+	202, // 99: raftboard.board.v1.Command.lend_budget:type_name -> raftboard.board.v1.LendBudget
+	203, // 100: raftboard.board.v1.Command.erase:type_name -> raftboard.board.v1.Erase
+	204, // 101: raftboard.board.v1.Command.scrub:type_name -> raftboard.board.v1.Scrub
+	205, // 102: raftboard.board.v1.Command.scope_lease:type_name -> raftboard.board.v1.ScopeLease
+	206, // 103: raftboard.board.v1.Command.emit:type_name -> raftboard.board.v1.Emit
+	140, // 104: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	20,  // 105: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	118, // 106: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	118, // 107: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	206, // 108: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	119, // 106: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	119, // 107: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	207, // 108: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
 	45,  // 109: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
 	46,  // 110: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 111: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 112: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	207, // 113: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	208, // 113: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
 	46,  // 114: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 115: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	207, // 116: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	208, // 116: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
 	53,  // 117: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
 	46,  // 118: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
 	49,  // 119: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
@@ -21836,34 +21955,34 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	64,  // 123: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
 	65,  // 124: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	66,  // 125: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	108, // 126: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	171, // 127: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	179, // 128: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	180, // 129: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	181, // 130: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	182, // 131: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	183, // 132: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	184, // 133: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	191, // 134: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	192, // 135: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	109, // 126: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	172, // 127: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	180, // 128: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	181, // 129: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	182, // 130: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	183, // 131: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	184, // 132: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	185, // 133: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	192, // 134: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	193, // 135: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
 	52,  // 136: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	54,  // 137: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	58,  // 138: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	208, // 139: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	209, // 139: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
 	61,  // 140: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	207, // 141: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	209, // 142: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	208, // 141: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	210, // 142: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
 	68,  // 143: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
 	65,  // 144: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
 	66,  // 145: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
 	64,  // 146: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
 	61,  // 147: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	196, // 148: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	205, // 149: raftboard.board.v1.WorkStep.emit:type_name -> raftboard.board.v1.Emit
+	197, // 148: raftboard.board.v1.WorkStep.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	206, // 149: raftboard.board.v1.WorkStep.emit:type_name -> raftboard.board.v1.Emit
 	73,  // 150: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	74,  // 151: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
 	46,  // 152: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	207, // 153: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	208, // 153: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 154: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 155: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
 	16,  // 156: raftboard.board.v1.ListedItem.effect:type_name -> raftboard.board.v1.ListedItem.Effect
@@ -21872,181 +21991,185 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	76,  // 159: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
 	81,  // 160: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
 	81,  // 161: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	210, // 162: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	211, // 162: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
 	84,  // 163: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	87,  // 164: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	211, // 165: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	87,  // 166: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
+	88,  // 164: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	212, // 165: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	88,  // 166: raftboard.board.v1.QueueSet.reset_budgets:type_name -> raftboard.board.v1.QueueBudget
 	84,  // 167: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	90,  // 168: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	88,  // 169: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	91,  // 168: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	89,  // 169: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
 	86,  // 170: raftboard.board.v1.QueueRule.each:type_name -> raftboard.board.v1.EachLimits
-	212, // 171: raftboard.board.v1.QueueRule.own:type_name -> raftboard.board.v1.OwnLimits
+	213, // 171: raftboard.board.v1.QueueRule.own:type_name -> raftboard.board.v1.OwnLimits
 	84,  // 172: raftboard.board.v1.EachLimits.rate:type_name -> raftboard.board.v1.Rate
-	88,  // 173: raftboard.board.v1.EachLimits.budgets:type_name -> raftboard.board.v1.Spending
-	87,  // 174: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	89,  // 175: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 176: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	213, // 177: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 178: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	95,  // 179: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	213, // 180: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	214, // 181: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	96,  // 182: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	94,  // 183: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	207, // 184: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	129, // 185: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	46,  // 186: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	102, // 187: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	103, // 188: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	104, // 189: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	46,  // 190: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	104, // 191: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 192: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 193: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	103, // 194: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	104, // 195: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 196: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	116, // 197: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	215, // 198: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 199: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	46,  // 200: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	207, // 201: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	122, // 202: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	125, // 203: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	130, // 204: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	120, // 205: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 206: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 207: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 208: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	126, // 209: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	91,  // 210: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	129, // 211: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	216, // 212: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	128, // 213: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 214: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	130, // 215: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	17,  // 216: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
-	132, // 217: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 218: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 219: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	134, // 220: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	206, // 221: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	60,  // 222: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 223: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	187, // 224: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	98,  // 225: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 226: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 227: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 228: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 229: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 230: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 231: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	140, // 232: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	139, // 233: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	20,  // 234: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	74,  // 235: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	144, // 236: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	147, // 237: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	146, // 238: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	18,  // 239: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	23,  // 240: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	126, // 241: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	152, // 242: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 243: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 244: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	167, // 245: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	126, // 246: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	150, // 247: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	134, // 248: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	154, // 249: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	151, // 250: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 251: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	152, // 252: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	153, // 253: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	134, // 254: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 255: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	91,  // 256: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	100, // 257: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	207, // 258: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	125, // 259: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	124, // 260: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	217, // 261: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	77,  // 262: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
-	24,  // 263: raftboard.board.v1.Result.trace:type_name -> raftboard.board.v1.TraceContext
-	12,  // 264: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 265: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	141, // 266: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	118, // 267: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	142, // 268: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	218, // 269: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	113, // 270: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	114, // 271: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 272: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 273: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	162, // 274: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	156, // 275: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	119, // 276: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	127, // 277: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	135, // 278: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	137, // 279: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	138, // 280: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	161, // 281: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	166, // 282: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	160, // 283: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	120, // 284: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	121, // 285: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	123, // 286: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	143, // 287: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	165, // 288: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	41,  // 289: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	113, // 290: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	114, // 291: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	115, // 292: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	159, // 293: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	158, // 294: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	113, // 295: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	157, // 296: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	136, // 297: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	219, // 298: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	220, // 299: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	221, // 300: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	222, // 301: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	223, // 302: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	224, // 303: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	164, // 304: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	119, // 305: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	145, // 306: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	85,  // 307: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	148, // 308: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	149, // 309: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	94,  // 310: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	97,  // 311: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	225, // 312: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	226, // 313: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	227, // 314: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	228, // 315: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	229, // 316: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	230, // 317: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	231, // 318: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	131, // 319: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	133, // 320: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	82,  // 321: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	232, // 322: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	233, // 323: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	234, // 324: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	235, // 325: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
-	117, // 326: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
-	85,  // 327: raftboard.board.v1.SnapshotRecord.group_rule:type_name -> raftboard.board.v1.QueueRule
-	236, // 328: raftboard.board.v1.SnapshotRecord.lease_scope:type_name -> raftboard.board.v1.LeaseScope
-	237, // 329: raftboard.board.v1.SnapshotRecord.piece:type_name -> raftboard.board.v1.StoredPiece
-	23,  // 330: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	141, // 331: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	332, // [332:332] is the sub-list for method output_type
-	332, // [332:332] is the sub-list for method input_type
-	332, // [332:332] is the sub-list for extension type_name
-	332, // [332:332] is the sub-list for extension extendee
-	0,   // [0:332] is the sub-list for field type_name
+	89,  // 173: raftboard.board.v1.EachLimits.budgets:type_name -> raftboard.board.v1.Spending
+	87,  // 174: raftboard.board.v1.EachLimits.change:type_name -> raftboard.board.v1.EachChange
+	84,  // 175: raftboard.board.v1.EachChange.rate:type_name -> raftboard.board.v1.Rate
+	89,  // 176: raftboard.board.v1.EachChange.budgets:type_name -> raftboard.board.v1.Spending
+	214, // 177: raftboard.board.v1.EachChange.resets:type_name -> raftboard.board.v1.BudgetName
+	88,  // 178: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	90,  // 179: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 180: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	215, // 181: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 182: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	96,  // 183: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	215, // 184: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	216, // 185: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	97,  // 186: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	95,  // 187: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	208, // 188: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	130, // 189: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	46,  // 190: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	103, // 191: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	104, // 192: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	105, // 193: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	46,  // 194: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	105, // 195: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 196: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 197: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	104, // 198: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	105, // 199: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 200: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	117, // 201: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	217, // 202: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 203: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	46,  // 204: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	208, // 205: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 206: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	126, // 207: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	131, // 208: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	121, // 209: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 210: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 211: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 212: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	127, // 213: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	92,  // 214: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	130, // 215: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	218, // 216: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	129, // 217: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 218: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	131, // 219: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	17,  // 220: raftboard.board.v1.Lineage.withdrawn:type_name -> raftboard.board.v1.Lineage.Withdrawn
+	133, // 221: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 222: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 223: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	135, // 224: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	207, // 225: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	60,  // 226: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 227: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	188, // 228: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	99,  // 229: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 230: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 231: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 232: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 233: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 234: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 235: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	141, // 236: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	140, // 237: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	20,  // 238: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	74,  // 239: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	145, // 240: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	148, // 241: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	147, // 242: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	18,  // 243: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	23,  // 244: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	127, // 245: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	153, // 246: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 247: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 248: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	168, // 249: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	127, // 250: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	151, // 251: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	135, // 252: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	155, // 253: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	152, // 254: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 255: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	153, // 256: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	154, // 257: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	135, // 258: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 259: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	92,  // 260: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	101, // 261: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	208, // 262: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	126, // 263: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	125, // 264: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	219, // 265: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	77,  // 266: raftboard.board.v1.Result.listed:type_name -> raftboard.board.v1.ListedItem
+	24,  // 267: raftboard.board.v1.Result.trace:type_name -> raftboard.board.v1.TraceContext
+	12,  // 268: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 269: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	142, // 270: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	119, // 271: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	143, // 272: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	220, // 273: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	114, // 274: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	115, // 275: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 276: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 277: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	163, // 278: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	157, // 279: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	120, // 280: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	128, // 281: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	136, // 282: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	138, // 283: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	139, // 284: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	162, // 285: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	167, // 286: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	161, // 287: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	121, // 288: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	122, // 289: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	124, // 290: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	144, // 291: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	166, // 292: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	41,  // 293: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	114, // 294: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	115, // 295: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	116, // 296: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	160, // 297: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	159, // 298: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	114, // 299: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	158, // 300: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	137, // 301: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	221, // 302: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	222, // 303: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	223, // 304: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	224, // 305: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	225, // 306: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	226, // 307: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	165, // 308: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	120, // 309: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	146, // 310: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	85,  // 311: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	149, // 312: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	150, // 313: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	95,  // 314: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	98,  // 315: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	227, // 316: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	228, // 317: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	229, // 318: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	230, // 319: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	231, // 320: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	232, // 321: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	233, // 322: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	132, // 323: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	134, // 324: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	82,  // 325: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	234, // 326: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	235, // 327: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	236, // 328: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	237, // 329: raftboard.board.v1.SnapshotRecord.asked_keys:type_name -> raftboard.board.v1.AskedKeys
+	118, // 330: raftboard.board.v1.SnapshotRecord.expiry_sweep:type_name -> raftboard.board.v1.ExpirySweep
+	85,  // 331: raftboard.board.v1.SnapshotRecord.group_rule:type_name -> raftboard.board.v1.QueueRule
+	238, // 332: raftboard.board.v1.SnapshotRecord.lease_scope:type_name -> raftboard.board.v1.LeaseScope
+	239, // 333: raftboard.board.v1.SnapshotRecord.piece:type_name -> raftboard.board.v1.StoredPiece
+	23,  // 334: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	142, // 335: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	336, // [336:336] is the sub-list for method output_type
+	336, // [336:336] is the sub-list for method input_type
+	336, // [336:336] is the sub-list for extension type_name
+	336, // [336:336] is the sub-list for extension extendee
+	0,   // [0:336] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -22206,19 +22329,19 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[54].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[68].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[73].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[79].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[86].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[69].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[74].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[80].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[87].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[90].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[92].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[97].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[99].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[108].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[132].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[144].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[91].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[93].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[98].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[100].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[109].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[133].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[145].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -22282,7 +22405,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      19,
-			NumMessages:   149,
+			NumMessages:   150,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -96,7 +96,7 @@ func (x *Txn) FlagUsersOfItem(key string) {
 	}
 }
 
-// erasingLeft is the highest kind of follow-up, so it outlasts all that a step of an erasure has led to.
+// erasingLeft is above each kind of follow-up that a step of an erasure can lead to, so it outlasts them all.
 const erasingLeft = boardpb.FollowUp_KIND_ERASING
 
 // NoteErasing lets the follow-ups of this step know the patterns of its erasure.

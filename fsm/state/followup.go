@@ -21,6 +21,7 @@ import (
 //     trigger waits while the items of earlier firings are being posted (see trigger.PutOff).
 //   - These calls wait: claims of items, waits of jobs, steering (cancel, retry and edit), opening and finishing a queue, purges,
 //     deletions of items and results, posts with --needs, --after or --child, forking, closing, and changing settings.
+//     So does the change of a rule whose last change has yet to reach its groups.
 //     A call that times out meanwhile answers unavailable, and has done nothing.
 //   - Claims that already wait keep their places, and are served when the change has ended. During steering, the same
 //     holds for requests for locks.
@@ -199,6 +200,8 @@ func (x *Txn) AdvanceFollowUps() {
 		x.sweepPieces(first.Key, x.Lease(first.Key), first.From)
 	case erasingLeft:
 		x.endFollowUp(first)
+	case groupsLeft:
+		x.advanceGroups(first)
 	case earlyLeft:
 		x.advanceEarly(first)
 	default:
@@ -345,7 +348,7 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		isOfItems := f.Kind > steeringLeft && f.Kind <= erasingLeft && f.Kind != triggersLeft
+		isOfItems := f.Kind > steeringLeft && f.Kind <= groupsLeft && f.Kind != triggersLeft
 		hasSoundKey := why == "" || isKindAboveLevel4(f.Kind)
 		mayListMore := f.Kind == gatherLeft || f.Kind == cancelLeft
 		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || mayListMore)

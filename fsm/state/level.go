@@ -252,6 +252,7 @@ var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Entry":            25,
 	"File":             17,
 	"FollowUp":         15,
+	"EachChange":       1,
 	"EachLimits":       1,
 	"OwnLimits":        1,
 	"BudgetName":       1,

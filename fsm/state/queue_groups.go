@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -14,7 +16,7 @@ import (
 //
 // A group has a record only while it has something to remember (see needsRecord). The record repeats the default limits as they were
 // when it was written, so a new amount need not rewrite all records. groupRuleOf brings them up to date. Only a change that loses
-// or moves a sum, or that changes a window, rewrites the records at once.
+// or moves a sum, or that changes a window, rewrites the records (see queue_groups_change.go).
 
 var groupRuleTable = new(plainTable[*boardpb.QueueRule]) // constant: by groupID
 
@@ -58,15 +60,24 @@ func (p Pattern) SoleGroup(other Pattern) string {
 // CheckGroup returns what is wrong with the name of a group, or "".
 func CheckGroup(name string) string { return checkSegment(name, false) }
 
-// groupRuleOf returns the rule of a group under the rule of a pattern. stored is the group's record, or nil. Change only a copy of it.
-func groupRuleOf(of *boardpb.QueueRule, name string, stored *boardpb.QueueRule) *boardpb.QueueRule {
+// groupRuleOf returns the rule of a group under the rule of a pattern, at a board time. stored is the group's record, or nil. Change only
+// a copy of it.
+func groupRuleOf(of *boardpb.QueueRule, name string, stored *boardpb.QueueRule, t int64) *boardpb.QueueRule {
 	if stored == nil {
 		stored = &boardpb.QueueRule{Pattern: boardpb.PatternOfGroup(of.Pattern, name), EachOf: of.Pattern, Group: strings.Clone(name)}
 	}
-	if stored.Own == nil && hasLimits(stored, of.Each) {
-		return stored
+	if awaitsRewrite(of, stored) {
+		return rewritten(of, stored, t)
 	}
-	return Inherit(stored, of.Each)
+	return withDefaults(stored, of.Each)
+}
+
+// withDefaults is Inherit, but makes no copy of a rule that has those limits already.
+func withDefaults(group *boardpb.QueueRule, each *boardpb.EachLimits) *boardpb.QueueRule {
+	if group.Own == nil && hasLimits(group, each) {
+		return group
+	}
+	return Inherit(group, each)
 }
 
 // hasLimits tells whether a rule has exactly these limits, whatever it has spent.
@@ -138,20 +149,12 @@ func (x *Txn) storedGroupRule(id string) *boardpb.QueueRule {
 
 // GroupRule returns the rule of one group under the rule of a pattern. Change only a copy of it.
 func (x *Txn) GroupRule(of *boardpb.QueueRule, name string) *boardpb.QueueRule {
-	return groupRuleOf(of, name, x.storedGroupRule(groupID(of.Pattern, name)))
+	return groupRuleOf(of, name, x.storedGroupRule(groupID(of.Pattern, name)), x.T())
 }
 
 // groupRuleOfKey is GroupRule for the group of a key.
 func (x *Txn) groupRuleOfKey(r *ruleIndex, key string) *boardpb.QueueRule {
 	return x.GroupRule(x.Rule(r.pattern.text), r.nameIn(key))
-}
-
-// RecordedGroups calls each for the groups of a rule that had a record before this Txn, until each returns false.
-func (x *Txn) RecordedGroups(of *boardpb.QueueRule, each func(*boardpb.QueueRule) bool) {
-	prefix := groupID(of.Pattern, "")
-	groupRuleTable.on(x.b).index.Ascend(prefix, func(id string, rec *Record[*boardpb.QueueRule]) bool {
-		return strings.HasPrefix(id, prefix) && each(groupRuleOf(of, rec.newest().Group, rec.newest()))
-	})
 }
 
 // PutGroupRule stages the rule of a group, or removes its record if it has nothing to remember.
@@ -235,7 +238,15 @@ func (u unreported) storeIn(s *boardpb.Spending) {
 func CloneEach(e *boardpb.EachLimits) *boardpb.EachLimits {
 	r := withBudgets(e.AsRule(), func(*boardpb.Spending) {})
 	return &boardpb.EachLimits{MaxRunning: r.MaxRunning, Rate: r.Rate, Budgets: r.Budgets, Overrides: e.GetOverrides(),
-		BudgetOverrides: e.GetBudgetOverrides()}
+		BudgetOverrides: e.GetBudgetOverrides(), OperatorOverrides: e.GetOperatorOverrides(), Change: e.GetChange()}
+}
+
+// SetEach stores the default limits in the copy of a rule, or removes them if no group has any limit.
+func SetEach(rule *boardpb.QueueRule, each *boardpb.EachLimits) {
+	rule.Each = each
+	if proto.Size(each) == 0 {
+		rule.Each = nil
+	}
 }
 
 // budgetsGroups tells whether any group of a rule may have a budget.
@@ -250,7 +261,12 @@ func (x *Txn) commitGroupRules(at uint64) {
 		x.b.groupBytes += groupRuleMemory(ch.v) - groupRuleMemory(old)
 	}
 	commitPlain(x, at, groupRuleTable, (*encoder).groupRule)
-	for _, g := range x.turns { // commitTurns has done this only if a lease has changed
+	x.commitHolds()
+}
+
+// commitHolds keeps what this Txn has changed in the standings of groups. commitTurns has done that only if a lease has changed.
+func (x *Txn) commitHolds() {
+	for _, g := range x.turns {
 		g.committed = g.standing
 	}
 }
@@ -308,6 +324,7 @@ func (e *encoder) groupRule(board string, v *boardpb.QueueRule) Sum {
 	e.str(v.EachOf)
 	e.str(v.Group)
 	e.u64(v.SetRev)
+	e.u64(v.EachRev)
 	e.u64(uint64(len(v.Grants)))
 	e.u64(uint64(len(v.Budgets)))
 	for _, s := range v.Budgets {
@@ -353,27 +370,32 @@ func (s *soundness) groupRules() {
 		r := rec.newest()
 		of, _ := ruleTable.on(s.b).get(r.EachOf)
 		counted[r.EachOf] = cmp.Or(counted[r.EachOf], &boardpb.EachLimits{})
-		CountOverride(counted[r.EachOf], r.Own, +1)
-		return s.must(of.GetEach() != nil && isSoundGroupRule(r, of.Each), "the rule of the group %q is not valid", id)
+		CountOverride(counted[r.EachOf], r, +1)
+		return s.must(of.GetEach() != nil && isSoundGroupRule(r, of), "the rule of the group %q is not valid", id)
 	})
 	ruleTable.on(s.b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
 		each, n := rec.newest().Each, counted[pattern]
-		return s.must(each.GetOverrides() == n.GetOverrides() && each.GetBudgetOverrides() == n.GetBudgetOverrides(),
-			"the groups of the queue rule of %q do not add up", pattern)
+		addsUp := each.GetOverrides() == n.GetOverrides() && each.GetBudgetOverrides() == n.GetBudgetOverrides() &&
+			each.GetOperatorOverrides() == n.GetOperatorOverrides()
+		return s.must(addsUp, "the groups of the queue rule of %q do not add up", pattern) && s.groupChange(rec.newest())
 	})
 }
 
-// CountOverride adds a group with its own settings, which may be nil, to the counts of a rule. With sign -1 it takes it away.
-func CountOverride(each *boardpb.EachLimits, own *boardpb.OwnLimits, sign int) {
+// CountOverride adds the own settings of a group, if it has any, to the counts of a rule. With sign -1 it takes them away.
+func CountOverride(each *boardpb.EachLimits, group *boardpb.QueueRule, sign int) {
+	own := group.Own
 	if own != nil {
 		each.Overrides += uint64(sign) // -1 wraps, and adding it subtracts
 	}
 	if len(own.GetBudgets()) > 0 {
 		each.BudgetOverrides += uint64(sign)
 	}
+	if slices.ContainsFunc(group.Budgets, func(s *boardpb.Spending) bool { return s.ByOperator && own.HasBudget(s.Budget) }) {
+		each.OperatorOverrides += uint64(sign)
+	}
 }
 
-func isSoundGroupRule(r *boardpb.QueueRule, each *boardpb.EachLimits) bool {
+func isSoundGroupRule(r, of *boardpb.QueueRule) bool {
 	isNamed := CheckGroup(r.Group) == "" && r.Pattern == boardpb.PatternOfGroup(r.EachOf, r.Group)
 	onlyLimits := !r.Paused && !r.Open && !r.Finishing && !r.Fair && r.Each == nil
 	isBounded := max(len(r.Own.GetBudgets()), len(r.Own.GetPerJob())) <= MaxOwnBudgets && len(r.Budgets) <= MaxOwnBudgets+boardpb.MaxBudgets
@@ -381,17 +403,18 @@ func isSoundGroupRule(r *boardpb.QueueRule, each *boardpb.EachLimits) bool {
 		return false
 	}
 	// The deadline of a record comes from its own windows, so they must be those that apply.
-	return nextSlide(r) == nextSlide(Inherit(r, each))
+	return awaitsRewrite(of, r) || nextSlide(r) == nextSlide(Inherit(r, of.Each))
 }
 
 // hasSoundEach checks the fields about groups in the rule of a pattern.
 func hasSoundEach(r *boardpb.QueueRule, p Pattern) bool {
-	if r.Group != "" || r.EachOf != "" || r.Own != nil {
+	if r.Group != "" || r.EachOf != "" || r.Own != nil || r.EachRev != 0 {
 		return false
 	}
-	if r.Each == nil {
-		return true
-	}
+	return r.Each == nil || p.MayLimitEach() && areSoundDefaults(r.Each)
+}
+
+func areSoundDefaults(each *boardpb.EachLimits) bool {
 	isUnsound := func(s *boardpb.Spending) bool { return isUnsoundBudget(s) || len(s.Spent) > 0 }
-	return p.MayLimitEach() && hasSoundRate(r.Each.AsRule()) && len(r.Each.Budgets) <= boardpb.MaxBudgets && !slices.ContainsFunc(r.Each.Budgets, isUnsound)
+	return hasSoundRate(each.AsRule()) && len(each.Budgets) <= boardpb.MaxBudgets && !slices.ContainsFunc(each.Budgets, isUnsound)
 }

@@ -28,9 +28,14 @@ func (x *Txn) holdOfGroup(g *turnGroup, running int32) groupHold {
 	if of.GetEach() == nil {
 		return groupOpen
 	}
-	state := RuleState{QueueRule: of.Each.AsRule(), Running: int(running)}
-	if stored := x.storedGroupRule(g.id); stored != nil {
-		state.QueueRule = groupRuleOf(of, stored.Group, stored)
+	return holdUnder(defaultsForHold(of.Each, g), x.storedGroupRule(g.id), running)
+}
+
+// holdUnder is the hold of a group under some default limits. stored is its record, or nil.
+func holdUnder(each *boardpb.EachLimits, stored *boardpb.QueueRule, running int32) groupHold {
+	state := RuleState{QueueRule: each.AsRule(), Running: int(running)}
+	if stored != nil {
+		state.QueueRule = withDefaults(stored, each)
 	}
 	return kindOfHold(state.holdOnOneFreeKey())
 }
@@ -47,16 +52,16 @@ func kindOfHold(h Hold) groupHold {
 	return groupBusy
 }
 
-// reviewGroups renews the holds of all groups of a rule from the committed records, after its default limits have changed.
+// reviewGroups renews the holds of all groups of a rule from the committed records, when it begins or ceases to limit them.
 func (b *board) reviewGroups(r *ruleIndex) {
 	of, _ := ruleTable.on(b).get(r.pattern.text)
-	for name, g := range r.groups { // in any order, because each group only moves within ordered sets
+	for _, g := range r.groups { // in any order, because each group only moves within ordered sets
 		b.meter.spend(1)
 		next := g.standing
 		next.hold = groupOpen
 		if r.limitsGroups {
 			stored, _ := groupRuleTable.on(b).get(g.id)
-			next.hold = kindOfHold(RuleState{QueueRule: groupRuleOf(of, name, stored), Running: int(g.running)}.holdOnOneFreeKey())
+			next.hold = holdUnder(defaultsForHold(of.Each, g), stored, g.running)
 		}
 		g.move(next)
 		g.committed = g.standing
@@ -242,10 +247,9 @@ func (s *section) sampleOpen(x *Txn, after uint64, each func(key string)) {
 	})
 }
 
-// changesEach tells whether a rule's default limits differ between two of its versions, either of which may be nil.
-func changesEach(old, r *boardpb.QueueRule) bool {
-	was, is := old.GetEach(), r.GetEach()
-	return was != is && ((was == nil) != (is == nil) || !hasLimits(was.AsRule(), is))
+// switchesEach tells whether only one of two versions of a rule has limits for each group. Either may be nil.
+func switchesEach(old, r *boardpb.QueueRule) bool {
+	return (old.GetEach() == nil) != (r.GetEach() == nil)
 }
 
 // hasOpened tells whether this Txn lets a group start an item that it could not start before.
@@ -257,7 +261,7 @@ func (x *Txn) easesGroups(r *ruleIndex) bool {
 		return false
 	}
 	old, _ := ruleTable.on(x.b).get(r.pattern.text)
-	return changesEach(old, x.Rule(r.pattern.text)) || slices.ContainsFunc(x.turns, func(g *turnGroup) bool {
+	return switchesEach(old, x.Rule(r.pattern.text)) || slices.ContainsFunc(x.turns, func(g *turnGroup) bool {
 		// A claim of several keys, or a takeover, may fit after any change.
 		return g.rule == r && (x.b.wanted.uneven > 0 || g.hasOpened() && (g.ready > 0 || x.awaitedByName(r.pattern.OfGroup(g.name()))))
 	})

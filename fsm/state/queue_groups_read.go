@@ -88,5 +88,5 @@ func (b *Board) HasSpentBudget(r RuleState, name string) bool {
 
 func (b *Board) groupRule(r RuleState, name string) *boardpb.QueueRule {
 	stored, _ := groupRuleTable.in(b.published).get(groupID(r.Pattern, name), b.at)
-	return groupRuleOf(r.QueueRule, name, stored)
+	return groupRuleOf(r.QueueRule, name, stored, b.T())
 }

@@ -15,9 +15,10 @@ var ruleTable = new(plainTable[*boardpb.QueueRule]) // constant: the table, inde
 func (e *encoder) rule(board string, v *boardpb.QueueRule) Sum {
 	e.start('u', board)
 	e.ruleFields(v)
-	later := v.Each != nil || v.Own != nil || v.EachOf != "" || v.Group != ""
+	later := v.Each != nil || v.Own != nil || v.EachOf != "" || v.Group != "" || v.EachRev > 0
 	if v.Fair || len(v.Budgets) > 0 || v.SetRev > 0 || later { // older records keep their digests
-		e.message(&boardpb.QueueRule{Fair: v.Fair, Budgets: v.Budgets, SetRev: v.SetRev, Each: v.Each, EachOf: v.EachOf, Group: v.Group, Own: v.Own}, nil)
+		e.message(&boardpb.QueueRule{Fair: v.Fair, Budgets: v.Budgets, SetRev: v.SetRev, Each: v.Each, EachOf: v.EachOf, Group: v.Group, Own: v.Own,
+			EachRev: v.EachRev}, nil)
 	}
 	return e.sum()
 }
@@ -45,7 +46,7 @@ func (e *encoder) ruleFields(v *boardpb.QueueRule) {
 func CloneRule(r *boardpb.QueueRule) *boardpb.QueueRule {
 	return &boardpb.QueueRule{Pattern: r.Pattern, Paused: r.Paused, MaxRunning: r.MaxRunning, Rate: r.Rate, Open: r.Open,
 		Finishing: r.Finishing, Author: r.Author, Reason: r.Reason, WallMs: r.WallMs, Grants: r.Grants, Fair: r.Fair, Budgets: r.Budgets,
-		SetRev: r.SetRev, Each: r.Each, EachOf: r.EachOf, Group: r.Group, Own: r.Own}
+		SetRev: r.SetRev, Each: r.Each, EachOf: r.EachOf, Group: r.Group, Own: r.Own, EachRev: r.EachRev}
 }
 
 // RuleVersion changes whenever somebody changes the rule, and never by grants or spending. r may be nil, which has the version 0.
@@ -160,7 +161,7 @@ func (b *board) indexRules() {
 	b.followEach(limiting)
 }
 
-// followEach runs when the committed rules have changed in how they treat groups. changed are those with new limits for each group.
+// followEach runs when the committed rules have changed in how they treat groups. changed are those that begin or cease to limit them.
 func (b *board) followEach(changed []*ruleIndex) {
 	b.linkPeers()
 	for _, r := range changed {
@@ -200,11 +201,12 @@ func (x *Txn) commitRules(at uint64) {
 		old, existed := ruleTable.on(b).get(ch.key)
 		x.s.followWindows(b, ch.key, old, ch.v)
 		b.budgets += budgetsIn(ch.v) - budgetsIn(old)
+		if old.GetEach().GetChange() != nil {
+			x.commitHolds()
+		}
 		added, removed := !existed && !ch.drop, existed && ch.drop
 		switchesFairness := old.TakesTurns() != ch.v.TakesTurns()
-		switchesEach := (old.GetEach() == nil) != (ch.v.GetEach() == nil)
-		regroups := added || removed || switchesFairness || switchesEach
-		if !regroups && !changesEach(old, ch.v) {
+		if regroups := added || removed || switchesFairness || switchesEach(old, ch.v); !regroups {
 			continue // the indexes stay as they are
 		}
 		p, _ := ParsePattern(ch.key)
@@ -212,7 +214,7 @@ func (x *Txn) commitRules(at uint64) {
 			b.countForRule(b.addRule(ch.key))
 		}
 		r := b.rules.get(p)
-		if changesEach(old, ch.v) {
+		if switchesEach(old, ch.v) {
 			r.limitsGroups = ch.v.GetEach() != nil
 			newLimits = append(newLimits, r)
 		}
@@ -222,13 +224,11 @@ func (x *Txn) commitRules(at uint64) {
 		if ch.drop {
 			b.removeRule(p)
 		}
-		if regroups {
-			b.regroupQueues(p)
-			regrouped = true
-		}
+		b.regroupQueues(p)
+		regrouped = true
 	}
 	commitPlain(x, at, ruleTable, (*encoder).rule)
-	if regrouped || len(newLimits) > 0 {
+	if regrouped {
 		// The holds of the groups depend on their records, whose table would have its turn only later.
 		x.commitGroupRules(at)
 		groupRuleTable.staged(x).reset()

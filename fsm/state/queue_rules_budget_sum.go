@@ -58,14 +58,44 @@ func currentPart(s *boardpb.Spending, t int64) (part *boardpb.Spent) {
 	return part
 }
 
-// MoveToWindow makes the sum of a budget fit the window that it has just been given. Each part keeps the time of its last report, so
+// ResetSum sets the sum in the copy of a budget to 0. It keeps what it knows of the price of a job.
+func ResetSum(s *boardpb.Spending, wallMs int64) {
+	s.Spent, s.SinceWallMs = nil, wallMs
+	s.Unreported, s.UnreportedLost, s.FirstLostRev = 0, 0, 0
+}
+
+// CarrySums lets each budget that a command has added take over from one of the same name that it has removed, because such a command
+// only changes a window. Of several removed budgets, the one that leaves the largest sum at the board time t counts.
+func CarrySums(t int64, before, after []*boardpb.Spending) {
+	has := func(budgets []*boardpb.Spending, b *boardpb.QueueBudget) bool {
+		return slices.ContainsFunc(budgets, func(s *boardpb.Spending) bool { return s.Budget.Name == b.Name && s.Budget.PerMs == b.PerMs })
+	}
+	for at, added := range after {
+		if has(before, added.Budget) {
+			continue
+		}
+		for _, old := range before {
+			if has(after, old.Budget) || !boardpb.IsSameCount(old.Budget.Name, added.Budget.Name) {
+				continue
+			}
+			s := cloneSpending(old)
+			s.Budget, s.ByOperator, s.PerJob = added.Budget, added.ByOperator, added.PerJob
+			moveToWindow(s, t)
+			if s.Sum() >= after[at].Sum() {
+				after[at] = s
+			}
+		}
+	}
+}
+
+// moveToWindow makes the sum of a budget fit the window that it has just been given. Each part keeps the time of its last report, so
 // an amount may count for too long, but never too briefly. What was reported before the new window is dropped.
 // A late report no longer lowers an earlier estimate, because the record of that charge names the old window.
-func (x *Txn) MoveToWindow(s *boardpb.Spending) {
+func moveToWindow(s *boardpb.Spending, t int64) {
 	parts := s.Spent
 	s.Spent = nil
 	for _, old := range parts {
-		if per := s.Budget.PerMs; per > 0 && x.T() >= old.TMs+per {
+		if per := s.Budget.PerMs; per > 0 && t >= old.TMs+per {
 			continue
 		}
 		part := currentPart(s, old.TMs)

@@ -88,7 +88,8 @@ func (x *Txn) slideWindowTo(id string, t int64) {
 	if isOfGroup && r != nil {
 		r, put = x.GroupRule(r, group), x.PutGroupRule
 	}
-	if nextSlide(r) != 0 && t >= nextSlide(r) {
+	isDue := func(r *boardpb.QueueRule) bool { return nextSlide(r) != 0 && t >= nextSlide(r) }
+	if isDue(r) || isOfGroup && r != nil && isDue(x.storedGroupRule(id)) { // a record that awaits its rewrite has its old deadline
 		put(slidTo(r, t))
 	}
 }
@@ -104,12 +105,11 @@ func (x *Txn) SlideWindows() {
 
 // ForgetGrants empties the windows of a board that closes, so that time no longer changes it.
 func (x *Txn) ForgetGrants() {
-	forget := func(id string, _ *Record[*boardpb.QueueRule]) bool {
-		x.slideWindowTo(id, math.MaxInt64)
+	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
+		x.slideWindowTo(pattern, math.MaxInt64)
+		x.emptyGroupWindows(pattern, "")
 		return true
-	}
-	ruleTable.on(x.b).scan(forget)
-	groupRuleTable.on(x.b).scan(forget)
+	})
 }
 
 // followWindows runs when the rule with an id changes from old to r. It moves the deadline at which the rule's windows next slide. The grace

@@ -13,16 +13,17 @@ import (
 type timeShift struct {
 	by, now  int64
 	earliest int64 // of the times in a sliding window
+	saved    *Board
 }
 
 // shiftFrom relates the board times of the two clusters through wall time. The newest event of the saved board has both times.
 func (s *State) shiftFrom(saved *Board) timeShift {
 	if saved.changes.len() == 0 {
-		return timeShift{now: s.T()} // nothing has happened on it
+		return timeShift{now: s.T(), saved: saved} // nothing has happened on it
 	}
 	newest := saved.changes.at(saved.changes.next - 1)
 	elapsed := max(0, s.Wall()-max(0, newest.WallMs))
-	c := timeShift{by: s.T() - elapsed - newest.TMs, now: s.T(), earliest: earliestInWindow}
+	c := timeShift{by: s.T() - elapsed - newest.TMs, now: s.T(), earliest: earliestInWindow, saved: saved}
 	if windowsBeginWithCluster(s) {
 		c.earliest = 0
 	}
@@ -98,7 +99,7 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	case *boardpb.SnapshotRecord_QueueRule:
 		v.QueueRule = c.rule(v.QueueRule)
 	case *boardpb.SnapshotRecord_GroupRule:
-		v.GroupRule = c.rule(v.GroupRule)
+		v.GroupRule = c.rule(c.saved.rewrittenIfDue(v.GroupRule)) // or a window that is about to grow would lose its older parts
 	case *boardpb.SnapshotRecord_Usage:
 		v.Usage = proto.CloneOf(v.Usage)
 		for _, list := range v.Usage.Backlogs {

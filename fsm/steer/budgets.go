@@ -67,7 +67,7 @@ func changeBudgets(x *state.Txn, rule *boardpb.QueueRule, op *boardpb.QueueSet) 
 		return nil, refusal
 	}
 	if !newWindowsBeginEmpty(x) {
-		carrySums(x, before, rule.Budgets)
+		state.CarrySums(x.T(), before, rule.Budgets)
 	}
 	estimates, refusal := setEstimates(x, rule, op.PerJob)
 	if refusal != nil {
@@ -115,28 +115,7 @@ func setBudgets(x *state.Txn, rule *boardpb.QueueRule, before []*boardpb.Spendin
 	return changes, nil
 }
 
-// carrySums lets each budget that a command has added take over from one of the same name that it has removed, because such a command
-// only changes a window. Of several removed budgets, the one that leaves the largest sum counts.
-func carrySums(x *state.Txn, before, after []*boardpb.Spending) {
-	for at, added := range after {
-		if _, existed := findBudget(before, added.Budget); existed {
-			continue
-		}
-		for _, old := range before {
-			if _, stays := findBudget(after, old.Budget); stays || !boardpb.IsSameCount(old.Budget.Name, added.Budget.Name) {
-				continue
-			}
-			s := proto.CloneOf(old)
-			s.Budget, s.ByOperator, s.PerJob = added.Budget, added.ByOperator, added.PerJob
-			x.MoveToWindow(s)
-			if s.Sum() >= after[at].Sum() {
-				after[at] = s
-			}
-		}
-	}
-}
-
-// resetBudgets sets the sums of budgets to 0, and returns a phrase for each. They keep what they know of the price of a job.
+// resetBudgets sets the sums of budgets to 0, and returns a phrase for each.
 func resetBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueBudget) (changes []string, refusal *boardpb.Result) {
 	for _, b := range budgets {
 		at, found := findBudget(rule.Budgets, b)
@@ -147,8 +126,7 @@ func resetBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.Queu
 		if refusal := refuseOperatorsBudget(x, rule, s); refusal != nil {
 			return nil, refusal
 		}
-		s.Spent, s.SinceWallMs = nil, x.Wall()
-		s.Unreported, s.UnreportedLost, s.FirstLostRev = 0, 0, 0
+		state.ResetSum(s, x.Wall())
 		rule.Budgets[at] = s
 		changes = append(changes, "reset "+budgettext.Format(s.Budget))
 	}

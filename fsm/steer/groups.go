@@ -25,47 +25,23 @@ func changeLimits(x *state.Txn, rule *boardpb.QueueRule, op *boardpb.QueueSet) (
 	return slices.Concat(applyChanges(rule, op), budgets), nil
 }
 
-// changeEach applies op to the default limits in the copy of a rule, and to the records of its groups as far as they need it.
+// changeEach applies op to the default limits in the copy of a rule. A follow-up takes them to the groups.
 func changeEach(x *state.Txn, rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []string, refusal *boardpb.Result) {
-	old := state.CloneRule(rule)
-	limits := old.Each.AsRule()
+	limits := rule.Each.AsRule()
 	limits.Pattern = rule.Pattern
 	if changes, refusal = changeLimits(x, limits, op); len(changes) == 0 {
 		return nil, refusal
 	}
-	each := state.CloneEach(old.Each)
+	// A reset also reaches the groups with amounts of their own, which are too many to look at here.
+	mayResetOperatorsBudget := len(op.ResetBudgets) > 0 && rule.Each.GetOperatorOverrides() > 0
+	if mayResetOperatorsBudget && !state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR) {
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: rule.Pattern, Field: boardpb.FieldBudget, Got: rule.Each.OperatorOverrides}
+	}
+	each := state.CloneEach(rule.Each)
 	each.MaxRunning, each.Rate, each.Budgets = limits.MaxRunning, limits.Rate, limits.Budgets
-	setEach(rule, each)
+	x.ChangeEach(rule, each, op.ResetBudgets)
 	changes[0] = "for each group: " + changes[0]
-
-	isRemoved := func(s *boardpb.Spending) bool { return boardpb.BudgetIndex(each.Budgets, s.Budget) < 0 }
-	changesWindow := old.Each.GetRate() != nil && old.Each.Rate.PerMs != each.Rate.GetPerMs()
-	if !changesWindow && len(op.ResetBudgets) == 0 && !slices.ContainsFunc(old.Each.GetBudgets(), isRemoved) {
-		return changes, nil
-	}
-	x.PutRule(rule) // the holds of the groups are worked out from it
-	x.RecordedGroups(old, func(before *boardpb.QueueRule) bool {
-		group := state.Inherit(before, each)
-		carrySums(x, before.Budgets, group.Budgets)
-		var resets []*boardpb.QueueBudget
-		for _, b := range op.ResetBudgets {
-			if i := boardpb.BudgetIndex(group.Budgets, b); i >= 0 {
-				resets = append(resets, group.Budgets[i].Budget)
-			}
-		}
-		_, refusal = resetBudgets(x, group, resets)
-		x.PutGroupRule(group)
-		return refusal == nil
-	})
-	return changes, refusal
-}
-
-// setEach stores the default limits in the copy of a rule, or removes them if no group has any limit.
-func setEach(rule *boardpb.QueueRule, each *boardpb.EachLimits) {
-	rule.Each = each
-	if proto.Size(each) == 0 {
-		rule.Each = nil
-	}
+	return changes, nil
 }
 
 // setGroupRule changes the limits of one group. The settings that op names become its own, even if they equal the default.
@@ -92,10 +68,10 @@ func setGroupRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		group.Author, group.Reason, group.WallMs, group.SetRev = board.Caller(x), op.Reason, x.Wall(), x.NextSetRev(old.SetRev)
 	}
 	each := state.CloneEach(rule.Each)
-	state.CountOverride(each, old.Own, -1)
-	state.CountOverride(each, group.Own, +1)
+	state.CountOverride(each, old, -1)
+	state.CountOverride(each, group, +1)
 	rule = state.CloneRule(rule)
-	setEach(rule, each)
+	state.SetEach(rule, each)
 	if rule.SetRev == 0 {
 		rule.Author, rule.WallMs, rule.SetRev = board.Caller(x), x.Wall(), x.NextSetRev(state.RuleVersion(x.Rule(op.Pattern)))
 	}
@@ -114,7 +90,7 @@ func changeGroup(x *state.Txn, old *boardpb.QueueRule, each *boardpb.EachLimits,
 	if op.Inherit && old.Own != nil {
 		group.Own = nil
 		group = state.Inherit(group, each)
-		carrySums(x, old.Budgets, group.Budgets)
+		state.CarrySums(x.T(), old.Budgets, group.Budgets)
 		changes = append(changes, "the default limits")
 	}
 	op = respelled(group, op)

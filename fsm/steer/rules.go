@@ -46,7 +46,7 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 		x.PutRule(rule)
 		// An item of this queue may be a feeder: it sets off a trigger that posts items which others wait for. Those waits depend
 		// on whether this queue can run.
-		if old.Stops() != rule.Stops() || old.Open != rule.Open || op.Each {
+		if old.Stops() != rule.Stops() || old.Open != rule.Open {
 			x.RecheckFeeders()
 		}
 	}

@@ -35,13 +35,18 @@ func ruleRows(b *state.Board, p state.Pattern) (rows []*wirepb.RuleRow) {
 
 func ruleRow(b *state.Board, r state.RuleState) *wirepb.RuleRow {
 	rule := state.CloneRule(r.QueueRule)
-	rule.Grants, rule.SetRev = nil, 0
+	rule.Grants, rule.SetRev, rule.EachRev = nil, 0, 0
+	if r.Each.GetChange() != nil { // the groups show the new limits already
+		each := state.CloneEach(r.Each)
+		each.Change = nil
+		state.SetEach(rule, each)
+	}
 	// Hold(1, 1) asks whether the rule would refuse one more claim now.
 	row := &wirepb.RuleRow{Rule: rule, Running: uint32(r.Running), RecentGrants: r.RecentGrants(), HoldsBack: r.Hold(1, 1).Why}
 	switch {
 	case !b.Scope().Covers(r.Pattern):
 		narrowRule(b, r, row)
-		rule.Each = narrowEach(r.Each)
+		rule.Each = narrowEach(rule.Each)
 	case r.Group != "":
 		row.Version = r.SetRev
 	case b.AtLevel(state.Level7):
