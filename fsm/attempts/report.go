@@ -41,6 +41,20 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Message: fmt.Sprintf("generation %d of %s is an attempt of %s", o.Generation, o.Key, p.Owner),
 			Hint: "report under the name that claimed the item"}
 	}
+	// Under a budget, the counts of each job come ahead of its ending, and the whole report follows. One write of the log will do.
+	isRunning := p.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED
+	if !isRunning || !hasOnlyCounts(o) || countsAloneWriteLog(x) {
+		storeLog(x, l, p, o)
+	}
+	return storeCounts(x, l, p, o)
+}
+
+func hasOnlyCounts(o *boardpb.AttemptReport) bool {
+	hasText := len(o.Output) > 0 || o.QuietMs > 0 || o.Progress != nil || o.SharesKey != ""
+	return len(o.Counts) > 0 && !hasText && !o.Last && !o.StdoutIsResult && !o.Rejected
+}
+
+func storeLog(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb.AttemptReport) {
 	log := changedLog(x, l, p)
 	x.NoteLogCovers(log, p.Loop)
 	addOutput(x, log, o)
@@ -61,7 +75,6 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	log.Last, log.Rejected = log.Last || o.Last, log.Rejected || o.Rejected
 	x.PutAttemptLog(log)
 	noteShared(x, o)
-	return storeCounts(x, l, p, o)
 }
 
 // noteShared records in the log that a report links to, which may be of another loop, that it is also about the report's item.
@@ -135,6 +148,9 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 		return refusal
 	}
 	old := x.ItemCounts(o.Key)
+	if hasTotals(old, o.Generation, totals) && !sameCountsAreStoredAgain(x) {
+		return nil
+	}
 	item, refusal := changedCounts(old, l, o.Counts)
 	if refusal != nil {
 		return refusal
@@ -153,6 +169,15 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 	}
 	x.PutItemCounts(item)
 	return nil
+}
+
+// hasTotals tells whether an attempt has reported exactly these totals before. A stored 0 may also mean that it has reported nothing.
+func hasTotals(item *boardpb.ItemCounts, generation uint64, totals []*boardpb.Count) bool {
+	values := countsOfAttempt(item, generation).GetValues()
+	return !slices.ContainsFunc(totals, func(c *boardpb.Count) bool {
+		i := slices.Index(item.GetNames(), c.Name)
+		return c.Value == 0 || i < 0 || i >= len(values) || values[i] != c.Value
+	})
 }
 
 // noteZeros lets a budget tell a job that cost nothing from one that has not said what it cost.
