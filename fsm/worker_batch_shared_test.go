@@ -11,6 +11,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/tracecontext"
 )
 
 // sharingWalk gives one log to a machine whose steps share commits, and to one that commits each step.
@@ -55,6 +56,8 @@ var walkQuirks = []string{
 	`cluster_set {memory_budget_bytes: 1048576} | large`,
 	"wait", "wait by name", "wait for news", "lock", "counts", "fail", "expire", "large", "results apart",
 }
+
+const tracedPost = `trace {parent: "` + tracecontext.ParentExample + `" state: "a=b"}`
 
 func newSharingWalk(t *testing.T, seed uint64) *sharingWalk {
 	w := &sharingWalk{textRig: newTextRig(t, MaxLevel), dice: rand.New(rand.NewPCG(seed, 67))}
@@ -186,7 +189,7 @@ func (w *sharingWalk) round() {
 	for range 1 + w.dice.IntN(18) {
 		post += fmt.Sprintf(`items {key: %q value: "1" %s}`, w.newKey(), w.oneOf("", "", "", "priority: 0"))
 	}
-	w.send(w.command("%s}", post))
+	w.send(w.command("%s} %s", post, []string{"", tracedPost}[w.posted%2]))
 	for range 2 {
 		w.stir(w.oneOf(w.quirks...))
 	}
@@ -231,7 +234,7 @@ func TestStepsThatShareACommitAnswerAndStoreTheSame(t *testing.T) {
 	walkSharedCommits(t, 4*len(walkQuirks))
 }
 
-func TestStepsShareACommitUnderRetentionRulesCountsWaitsAndOtherTriggers(t *testing.T) {
+func TestStepsShareACommitUnderRetentionRulesCountsTracesWaitsAndOtherTriggers(t *testing.T) {
 	const n = 10
 	r := newTextRig(t, MaxLevel)
 	r.must(`set {key: "claims/first" value: "1"}`)
@@ -241,7 +244,7 @@ func TestStepsShareACommitUnderRetentionRulesCountsWaitsAndOtherTriggers(t *test
 	r.must(`trigger_add {name: "p" on: "claims/a/*" post: "claims/c/" event: TRIGGER_EVENT_PARKED}`)
 	r.must(`trigger_add {name: "d" on: "claims/b/*" post: "claims/c/" event: TRIGGER_EVENT_DONE}`)
 	for i := range 3 * n {
-		r.must(`set {key: "claims/a/%d" value: "1"}`, i)
+		r.must(`set {key: "claims/a/%d" value: "1"} %s`, i, tracedPost)
 	}
 	loop := r.open("w1", "n")
 	r.do(on("w1", r.open("w1", "idle"), 1, r.command(`claim_next {pattern: "claims/b/*" wait_ms: 9000}`)))

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/limits"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
@@ -47,9 +50,19 @@ func (c *followerCounts) add(entry string, n int) {
 	}
 }
 
-// hasLineage tells whether an item, which may be nil, comes from anything.
+// hasLineage tells whether an item, which may be nil, comes from anything. No rule reads a trace context, so that does not count.
 func hasLineage(l *boardpb.Lease) bool {
-	return l != nil && (l.Lineage != nil || len(l.Needs)+len(l.After) > 0)
+	return l != nil && (len(l.Needs)+len(l.After) > 0 || l.Lineage != nil && !hasOnlyTrace(l.Lineage))
+}
+
+// hasOnlyTrace compares sizes, so that it need not list the other fields.
+func hasOnlyTrace(v *boardpb.Lineage) bool {
+	const tagBytes = 2 // of a field with a number from 16 to 2047
+	size := tagBytes + protowire.SizeBytes(len(v.TraceParent))
+	if v.TraceState != "" {
+		size += tagBytes + protowire.SizeBytes(len(v.TraceState))
+	}
+	return v.TraceParent != "" && proto.Size(v) == size
 }
 
 // cameBack tells whether an item that had ended is pending again.
