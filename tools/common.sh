@@ -63,7 +63,10 @@ conda_tools() {
       rm -rf "$prefix" &&
         micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}" >&2 &&
         touch "$prefix/.complete"
-    ) 9>"$prefix.lock" || return
+    ) 9>"$prefix.lock" || {
+      echo "the installation failed. To see why, run: micromamba create --dry-run --name x --override-channels --channel conda-forge ${packages[*]}" >&2
+      return 1
+    }
   fi
   PATH=$prefix/bin:$PATH
 }
