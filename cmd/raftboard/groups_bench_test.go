@@ -35,7 +35,7 @@ func TestTheGroupsBenchmarkAddsUpAtASmallSize(t *testing.T) {
 	s := startSteering(got, 1)
 	s.itemsOfGroups(5, 3)
 	s.claimBehindGroups(5, 2)
-	for _, unit := range []string{"fair-items/s", "each-x-fair", "x-behind-groups", "raise-ms", "lift-ms"} {
+	for _, unit := range []string{"fair-items/s", "each-x-fair", "each-x-limited", "x-behind-groups", "raise-ms", "lift-ms"} {
 		if n := got.byUnit[unit]; !(n > 0) || math.IsInf(n, 0) {
 			t.Errorf("%s is %v", unit, n)
 		}
@@ -59,23 +59,30 @@ func (s *steeringBench) postToGroups(board *client.Board, prefix string, groups,
 	s.check(err)
 }
 
-// itemsOfGroups runs the same items under one fair rule, and under a running limit, a rate and a budget for each group. Each job
-// reports a cost. The two take turns at going first.
+// itemsOfGroups runs the same items under three rules: a fair one without limits, a fair one with a running limit, a rate and a budget
+// for all groups together, and one with those limits for each group. Each job reports a cost. The rules take turns at going first.
 func (s *steeringBench) itemsOfGroups(groups, itemsEach int) {
 	const month = 30 * 24 * time.Hour
-	rules := []*boardpb.QueueSet{{Pattern: groupedItems, Fair: new(true)},
-		{Pattern: groupedItems, Each: true, MaxRunning: new(uint32(2)), Rate: &boardpb.Rate{Count: 60, PerMs: time.Minute.Milliseconds()},
-			Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(50.0), PerMs: month.Milliseconds()}}, PerJob: []*boardpb.Count{{Name: "usd", Value: 1}}}}
+	limitsFor := func(groups int) *boardpb.QueueSet {
+		return &boardpb.QueueSet{Pattern: groupedItems, MaxRunning: new(uint32(2 * groups)),
+			Rate:    &boardpb.Rate{Count: uint32(60 * groups), PerMs: time.Minute.Milliseconds()},
+			Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(50.0 * float64(groups)), PerMs: month.Milliseconds()}},
+			PerJob:  []*boardpb.Count{{Name: "usd", Value: 1}}}
+	}
+	forAll, forEach := limitsFor(groups), limitsFor(1)
+	forAll.Fair, forEach.Each = new(true), true
+	rules := []*boardpb.QueueSet{{Pattern: groupedItems, Fair: new(true)}, forAll, forEach}
 	figures := roundFigures{}
 	for round := range s.rounds {
-		var perSecond [2]float64
+		var perSecond [3]float64
 		for turn := range rules {
 			i := (round + turn) % len(rules)
 			perSecond[i] = s.runGroups(fmt.Sprint("groups-", round, "-", i), rules[i], groups, itemsEach)
 		}
 		figures.add("fair-items/s", perSecond[0])
-		figures.add("each-items/s", perSecond[1])
-		figures.add("each-x-fair", perSecond[1]/perSecond[0])
+		figures.add("each-items/s", perSecond[2])
+		figures.add("each-x-fair", perSecond[2]/perSecond[0])
+		figures.add("each-x-limited", perSecond[2]/perSecond[1])
 	}
 	s.reportMedians(figures)
 }
