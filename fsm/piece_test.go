@@ -171,3 +171,25 @@ func TestACursorOutlastsTheFeedAndTheHistory(t *testing.T) {
 		t.Errorf("the reader gets %d more events, of which the last is %v", len(news), last)
 	}
 }
+
+func TestAStepThatIsStoredFromAKeptValueHasAGapIfItHadPieces(t *testing.T) {
+	r := withParent(t, "")
+	r.emitText("loud", "draft")
+	r.must(`op fail {%s}`, r.leaseOfParent())
+	r.must("claim claims/p")
+	for _, step := range []string{"loud", "quiet"} {
+		r.must(`op store_steps {%s steps {name: %q value: "1"} steps {name: "__kept__/1"}}`, r.leaseOfParent(), step)
+	}
+	r.must(`op fail {%s}`, r.leaseOfParent())
+	r.must("claim claims/p")
+	wantOutput(t, r.board(), "map[loud:[gap]]")
+	everyBoardReplays(t, r.fsm.View())
+}
+
+func TestALostResetLeavesAGapOnlyInAStepThatHasEmitted(t *testing.T) {
+	r := withParent(t, "")
+	r.emitText("earlier", "a")
+	r.must(`op emit {%s pieces {step: "now" value: "1"} pieces {step: "now" resets: true lost: true}
+		pieces {step: "earlier" resets: true lost: true} pieces {step: "quiet" resets: true lost: true}}`, r.leaseOfParent())
+	wantOutput(t, r.board(), "map[earlier:[gap] now:[gap]]")
+}

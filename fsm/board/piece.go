@@ -2,7 +2,10 @@ package board
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -33,8 +36,8 @@ func checkEmit(o *boardpb.Emit) *boardpb.Result {
 
 func checkPiece(p *boardpb.Piece) *boardpb.Result {
 	switch size := len(p.GetValue()); {
-	case (p.GetResets() || p.GetLost()) == (size > 0), p.GetResets() && p.GetLost():
-		return bad("pieces", `a piece has either a value or a reset, as in {"step":"draft","value":"Hel"} or {"step":"draft","reset":true}`)
+	case (p.GetResets() || p.GetLost()) == (size > 0):
+		return bad("pieces", `a piece has either a value, or else a reset or lost, as in {"step":"draft","value":"Hel"} or {"step":"draft","reset":true}`)
 	case size > boardpb.MaxPieceBytes:
 		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "value", Got: uint64(size), Limit: boardpb.MaxPieceBytes,
 			Message: fmt.Sprintf("value: a piece has %d bytes, at most %d", size, boardpb.MaxPieceBytes), Hint: "emit it in smaller pieces"}
@@ -76,6 +79,10 @@ func applyResets(x *state.Txn, l *boardpb.Lease, o *boardpb.Emit) (runs [][]*boa
 				lastReset = map[string]int{}
 			}
 			lastReset[p.Step] = i + 1
+			hasValue := func(other *boardpb.Piece) bool { return other.Step == p.Step && !other.Resets }
+			if leavesGap := p.Lost && (x.HasEmitted(l, p.Step) || slices.ContainsFunc(o.Pieces[:i], hasValue)); leavesGap {
+				lastReset[p.Step] = i
+			}
 			x.ResetPieces(l, p.Step)
 		}
 	}
@@ -113,5 +120,21 @@ func leaveGaps(x *state.Txn, r *boardpb.Result) {
 			step = ""
 		}
 		x.AddGap(l, step, cause)
+	}
+}
+
+// leaveGapsOfKept runs after steps were stored. A value that a machine has kept of an earlier attempt is stored without running its
+// step, and the pieces of that attempt have been reset.
+func leaveGapsOfKept(x *state.Txn, l *boardpb.Lease, steps []*boardpb.StepValue) {
+	forgetsNote := func(s *boardpb.StepValue) bool {
+		return len(s.Value) == 0 && strings.HasPrefix(s.Name, leaseinfo.KeptStepPrefix)
+	}
+	if !slices.ContainsFunc(steps, forgetsNote) {
+		return
+	}
+	for _, step := range steps {
+		if len(step.Value) > 0 && x.HasEmitted(l, step.Name) {
+			x.AddGap(l, step.Name, boardpb.Gap_GAP_KEPT)
+		}
 	}
 }

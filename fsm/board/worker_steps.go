@@ -84,6 +84,7 @@ func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
 	for _, step := range o.Steps {
 		x.PutStep(l, step)
 	}
+	leaveGapsOfKept(x, l, o.Steps)
 	noteRepeatedStep(x, l, o.Repeated, o.Steps)
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
 }

@@ -19,6 +19,10 @@ const OwnCheckpoint = "*"
 // PostStepPrefix begins the names of the steps with which clients record a job's posts.
 const PostStepPrefix = "__post__/"
 
+// KeptStepPrefix begins the name of a step that only notes that a machine has kept the value of another step. The commit that
+// stores that value forgets the note.
+const KeptStepPrefix = "__kept__/"
+
 // MaxRepeatedChildren is the limit of one RepeatChildren.
 const MaxRepeatedChildren = 256
 

@@ -1451,6 +1451,8 @@ type RemovedCounts struct {
 	Sums          []*Count               `protobuf:"bytes,2,rep,name=sums,proto3" json:"sums,omitempty"`                             // at most 64
 	OutputPos     uint64                 `protobuf:"varint,3,opt,name=output_pos,json=outputPos,proto3" json:"output_pos,omitempty"` // a reader of the run who is not yet at this place may have missed pieces of them; see StoredPiece
 	OutputRev     uint64                 `protobuf:"varint,4,opt,name=output_rev,json=outputRev,proto3" json:"output_rev,omitempty"`
+	EndRev        uint64                 `protobuf:"varint,5,opt,name=end_rev,json=endRev,proto3" json:"end_rev,omitempty"`                     // at which the last of them has ended; a reader who has that end has all before it
+	EndPostedPos  uint64                 `protobuf:"varint,6,opt,name=end_posted_pos,json=endPostedPos,proto3" json:"end_posted_pos,omitempty"` // of that item, because one commit may end many
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1509,6 +1511,20 @@ func (x *RemovedCounts) GetOutputPos() uint64 {
 func (x *RemovedCounts) GetOutputRev() uint64 {
 	if x != nil {
 		return x.OutputRev
+	}
+	return 0
+}
+
+func (x *RemovedCounts) GetEndRev() uint64 {
+	if x != nil {
+		return x.EndRev
+	}
+	return 0
+}
+
+func (x *RemovedCounts) GetEndPostedPos() uint64 {
+	if x != nil {
+		return x.EndPostedPos
 	}
 	return 0
 }
@@ -2091,14 +2107,16 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\aremoved\x18\x02 \x03(\v2!.raftboard.board.v1.RemovedCountsR\aremoved\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\x96\x01\n" +
+	"incomplete\"\xd5\x01\n" +
 	"\rRemovedCounts\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12-\n" +
 	"\x04sums\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12\x1d\n" +
 	"\n" +
 	"output_pos\x18\x03 \x01(\x04R\toutputPos\x12\x1d\n" +
 	"\n" +
-	"output_rev\x18\x04 \x01(\x04R\toutputRev\"\x9f\x01\n" +
+	"output_rev\x18\x04 \x01(\x04R\toutputRev\x12\x17\n" +
+	"\aend_rev\x18\x05 \x01(\x04R\x06endRev\x12$\n" +
+	"\x0eend_posted_pos\x18\x06 \x01(\x04R\fendPostedPos\"\x9f\x01\n" +
 	"\rAttemptCounts\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +

@@ -33,6 +33,7 @@ const (
 	Gap_GAP_ERASED      Gap = 3 // with the result of their item
 	Gap_GAP_FORKED      Gap = 4 // their step went on after the rev of the fork
 	Gap_GAP_LOST        Gap = 5 // see Piece.lost
+	Gap_GAP_KEPT        Gap = 6 // their step was stored from the value that a machine had kept of an earlier attempt
 )
 
 // Enum value maps for Gap.
@@ -44,6 +45,7 @@ var (
 		3: "GAP_ERASED",
 		4: "GAP_FORKED",
 		5: "GAP_LOST",
+		6: "GAP_KEPT",
 	}
 	Gap_value = map[string]int32{
 		"GAP_UNSPECIFIED": 0,
@@ -52,6 +54,7 @@ var (
 		"GAP_ERASED":      3,
 		"GAP_FORKED":      4,
 		"GAP_LOST":        5,
+		"GAP_KEPT":        6,
 	}
 )
 
@@ -196,11 +199,13 @@ func (x *Emit) GetPieces() []*Piece {
 }
 
 type Piece struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Step          string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`      // "" outside steps
-	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`    // JSON
-	Resets        bool                   `protobuf:"varint,3,opt,name=resets,proto3" json:"resets,omitempty"` // instead of a value: the earlier pieces of the step no longer count
-	Lost          bool                   `protobuf:"varint,4,opt,name=lost,proto3" json:"lost,omitempty"`     // instead of a value: the holder cannot tell whether pieces have arrived, so readers get a gap
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Step   string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`      // "" outside steps
+	Value  []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`    // JSON
+	Resets bool                   `protobuf:"varint,3,opt,name=resets,proto3" json:"resets,omitempty"` // instead of a value: the earlier pieces of the step no longer count
+	// Instead of a value: the holder cannot vouch for the pieces of the step, so readers get a gap. Together with resets, the gap takes
+	// the place of those pieces, and a step that has never emitted gets none.
+	Lost          bool `protobuf:"varint,4,opt,name=lost,proto3" json:"lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -436,7 +441,7 @@ const file_fsm_pb_pieces_proto_rawDesc = "" +
 	"\tKIND_HEAD\x10\x01\x12\x0e\n" +
 	"\n" +
 	"KIND_BLOCK\x10\x02\x12\x0f\n" +
-	"\vKIND_JOINED\x10\x03*g\n" +
+	"\vKIND_JOINED\x10\x03*u\n" +
 	"\x03Gap\x12\x13\n" +
 	"\x0fGAP_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vGAP_NO_ROOM\x10\x01\x12\f\n" +
@@ -445,7 +450,8 @@ const file_fsm_pb_pieces_proto_rawDesc = "" +
 	"GAP_ERASED\x10\x03\x12\x0e\n" +
 	"\n" +
 	"GAP_FORKED\x10\x04\x12\f\n" +
-	"\bGAP_LOST\x10\x05B\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\bGAP_LOST\x10\x05\x12\f\n" +
+	"\bGAP_KEPT\x10\x06B\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_pieces_proto_rawDescOnce sync.Once

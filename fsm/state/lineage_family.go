@@ -201,6 +201,7 @@ func (x *Txn) handUpChildren(l *boardpb.Lease) {
 	if !l.GetPosted() || ChildrenStayUnlinked(x) {
 		return
 	}
+	x.noteRemovalOfShared(l)
 	if to.sum == 0 {
 		x.handUpCounts(l, to)
 		return

@@ -291,6 +291,9 @@ func (x *Txn) putJobWait(w *boardpb.JobWait) { x.storeJobWait(idOfJobWait(w), w)
 func (x *Txn) storeAwaited(id string, a *boardpb.Awaited) {
 	x.s.budget.Spend(2 * limits.ChangeWork)
 	old, _ := lookup(x, awaitedTable, id)
+	if dropsMark := a == nil && old != nil && old.Name == ""; dropsMark {
+		x.noteUnmarking(old.Key, old.Item)
+	}
 	x.head.liveBytes += awaitedBytes(a) - awaitedBytes(old)
 	awaitedTable.put(x, id, a, a == nil)
 }

@@ -46,7 +46,7 @@ var tables, tableByArm = listTables(
 	plain(triggerTable, "trigger", (*boardpb.Trigger).GetName, (*encoder).trigger, descriptor{commit: (*Txn).commitTriggers, fork: (*forking).triggers}),
 	plain(firingTable, "firing", keyOfFiring, (*encoder).firing, descriptor{commit: (*Txn).commitFirings, fork: (*forking).firings}),
 	plain(logTable, "attempt_log", idOfLog, (*encoder).attemptLog, descriptor{commit: (*Txn).commitLogs}),
-	plain(countsTable, "item_counts", idOfCounts, (*encoder).itemCounts, descriptor{commit: (*Txn).commitCounts}),
+	plain(countsTable, "item_counts", idOfCounts, (*encoder).itemCounts, descriptor{commit: (*Txn).commitCounts, fork: (*forking).runCounts}),
 	plain(streakTable, "failure_streak", (*boardpb.FailureStreak).GetWorker, (*encoder).failureStreak, descriptor{}),
 	plain(reviewTable, "item_review", (*boardpb.ItemReview).GetKey, (*encoder).itemReview, descriptor{commit: (*Txn).commitReviews, fork: (*forking).reviews}),
 	plain(pointerTable, "pointer", (*boardpb.Pointer).GetName, (*encoder).pointer, descriptor{commit: (*Txn).commitPointers, fork: (*forking).pointers}),

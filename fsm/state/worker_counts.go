@@ -28,6 +28,11 @@ func countsMemory(v *boardpb.ItemCounts) int {
 
 func (x *Txn) commitCounts(at uint64) {
 	x.b.countsBytes += stagedMemory(x, countsTable, countsMemory)
+	for _, ch := range countsTable.staged(x).list {
+		if len(ch.v.GetRun().GetRemoved()) > 0 { // its readers may have a gap now
+			x.b.noteOutput(ch.v.Key)
+		}
+	}
 	commitPlain(x, at, countsTable, (*encoder).itemCounts)
 }
 
@@ -87,7 +92,7 @@ func (s *soundness) counts() {
 			sound = sound && !slices.ContainsFunc(a.Added, isBadCount)
 		}
 		for _, removed := range v.Run.GetRemoved() {
-			sound = sound && removed.GetOutputPos() < max(1, s.b.head.nextQueuePos) && removed.GetOutputRev() <= s.b.head.rev
+			sound = sound && removed.GetOutputPos() < max(1, s.b.head.nextQueuePos) && max(removed.GetOutputRev(), removed.GetEndRev()) <= s.b.head.rev
 		}
 		return s.must(sound && isSoundRunCounts(v), "the counts of %q are not valid", v.Key)
 	})

@@ -41,7 +41,7 @@ func runCountsMemory(run *boardpb.RunCounts) (bytes int) {
 }
 
 // RunCounts returns what the removed descendants of an item have counted. It is nil unless the item's job has posted a child, or
-// lost an item that it waited for, at feature level 7 or higher and on this board: a fork has no counts.
+// lost an item that it waited for, at feature level 7 or higher.
 func (b *Board) RunCounts(l *boardpb.Lease) *boardpb.RunCounts {
 	v, _ := countsTable.in(b.published).get(runCountsID(leaseinfo.ParentSum(l.Key)), b.at)
 	if v.GetKey() != l.Key || v.Run.PostedPos != l.PostedPos {
@@ -94,6 +94,9 @@ func (x *Txn) countUnder(parent, child *boardpb.Lease) {
 		loser.Run.Incomplete = true
 		x.PutItemCounts(loser)
 	}
+	if loser := x.runCounts(parentLinkOf(child)); loser != nil && x.Awaited(loser.Key, "", child.Key) == nil {
+		x.noteLeaving(loser, child)
+	}
 }
 
 // mayHaveLostUncounted is for an item without a record. Any children of it are from before feature level 7, when a removed one
@@ -108,7 +111,7 @@ func (x *Txn) mayHaveLostUncounted(l *boardpb.Lease) bool {
 }
 
 // handUpCounts runs when an item is removed, and gives heir what it and its removed descendants have counted, and where their
-// output ended.
+// events ended.
 func (x *Txn) handUpCounts(l *boardpb.Lease, heir parentLink) {
 	own := x.ownRunCounts(l)
 	if own != nil {
@@ -123,22 +126,18 @@ func (x *Txn) handUpCounts(l *boardpb.Lease, heir parentLink) {
 	}
 	item := x.ItemCounts(l.Key)
 	isIncomplete := own.GetRun().GetIncomplete() || own == nil && x.mayHaveLostUncounted(l)
-	output := x.outputEndOf(l, own != nil)
-	if item == nil && output.pos == 0 && len(own.GetRun().GetRemoved()) == 0 && !isIncomplete {
-		return
-	}
 	x.s.budget.Spend(limits.ReadWork * (1 + len(old.Run.Removed)))
 	v := proto.CloneOf(old)
 	v.Run.Incomplete = v.Run.Incomplete || isIncomplete
-	folder := l.Key[:strings.LastIndexByte(l.Key, '/')+1]
+	pattern := patternBeside(l.Key)
 	for _, a := range item.GetAttempts() {
 		for i, n := range a.Values {
-			addRemoved(v.Run, folder+"*", item.Names[i], n)
+			addRemoved(v.Run, pattern, item.Names[i], n)
 		}
 	}
-	noteRemovedOutput(v.Run, folder+"*", output)
+	noteLastEvents(v.Run, pattern, x.lastEventsOf(l, own != nil))
 	for _, r := range own.GetRun().GetRemoved() {
-		noteRemovedOutput(v.Run, r.Pattern, outputEnd{r.OutputPos, r.OutputRev})
+		noteLastEvents(v.Run, r.Pattern, lastEventsIn(r))
 		for _, c := range r.Sums {
 			addRemoved(v.Run, r.Pattern, c.Name, c.Value)
 		}

@@ -26,12 +26,13 @@ type piece struct {
 	Step  string       `json:"step" doc:"The innermost step that is running. Leave it out outside steps."`
 	Value jsonform.Raw `json:"value" doc:"Any JSON value of up to 64 KiB."`
 	Reset bool         `json:"reset" doc:"Instead of a value: the earlier pieces of the step no longer count."`
+	Lost  bool         `json:"lost" doc:"Instead of a value: pieces of the step are missing, so readers get a gap."`
 }
 
 func emitOf(h lease.Handle, pieces []piece) *boardpb.Emit {
 	op := &boardpb.Emit{Key: h.Key, Generation: h.Generation, Pieces: make([]*boardpb.Piece, len(pieces))}
 	for i, p := range pieces {
-		op.Pieces[i] = &boardpb.Piece{Step: p.Step, Value: p.Value, Resets: p.Reset}
+		op.Pieces[i] = &boardpb.Piece{Step: p.Step, Value: p.Value, Resets: p.Reset, Lost: p.Lost}
 	}
 	return op
 }

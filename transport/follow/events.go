@@ -46,10 +46,8 @@ func (r *Run) addStates(m *member) (isUpToDate bool) {
 	for i, l := range changes {
 		isEnd := i == len(changes)-1 && isEnding(l.Status())
 		at := m.placeOfState(l.Rev, isEnd)
-		// A follow-up changes items without taking a rev. So more states may yet come at the newest rev, behind the reader's back.
-		mayBeOvertaken := r.b.Unsettled() && at.shown.rev == r.b.Rev()
 		isUpToDate = r.at.hasState(at)
-		if isUpToDate || mayBeOvertaken || isEnd && m.l == r.root {
+		if isUpToDate || r.mayBeOvertaken(at) || isEnd && m.l == r.root {
 			continue
 		}
 		r.next = append(r.next, &source{place: at, event: func() *wirepb.FollowEvent {
@@ -61,6 +59,10 @@ func (r *Run) addStates(m *member) (isUpToDate bool) {
 	}
 	return isUpToDate
 }
+
+// mayBeOvertaken tells whether more states may yet come before a place, behind the reader's back. A follow-up changes items without
+// taking a rev.
+func (r *Run) mayBeOvertaken(at place) bool { return r.b.Unsettled() && at.shown.rev == r.b.Rev() }
 
 // addWakening tells that the wait or the delay of the followed item is over. Such a change overwrites the item's last state and
 // takes no rev, so only the status in the cursor shows it. A cursor has no room for those of children, whose readers learn of it
@@ -137,24 +139,40 @@ func (r *Run) addPieces(m *member, head *boardpb.StoredPiece, after uint64) {
 	}
 }
 
-// ReasonOfRemoved is the reason of the gap that an item has for the pieces of its removed descendants.
-const ReasonOfRemoved = "a descendant was removed before its pieces were read"
+// ReasonOfRemoved is the reason of the gap that an item has for the events of the descendants that have left its run.
+const ReasonOfRemoved = "a descendant was removed, or taken over by another job, before its pieces and its end were read"
 
-// addRemoved adds that gap, unless the reader has passed those pieces. It cannot name the descendants, since they may be erased.
+// stepOfRemoved is the step of that gap. No job emits under it, so no reset takes the gap back.
+const stepOfRemoved = "__children__"
+
+// addRemoved adds that gap, unless the reader has passed those events. It cannot name the descendants, since they may be erased.
 func (r *Run) addRemoved(m *member) {
 	if m.l.Generation == 0 { // its job has never run
 		return
 	}
-	var last moment
+	var output moment
+	var end place
 	for _, removed := range r.b.RunCounts(m.l).GetRemoved() {
-		if removed.OutputPos > last.pos && r.b.Scope().Covers(removed.Pattern) {
-			last = moment{removed.OutputRev, removed.OutputPos}
+		if pattern, _ := state.ParsePattern(removed.Pattern); !r.b.Scope().Overlaps(pattern) {
+			continue
+		}
+		if removed.OutputPos > output.pos {
+			output = moment{removed.OutputRev, removed.OutputPos}
+		}
+		at := m.placeOfState(removed.EndRev, true)
+		at.item = removed.EndPostedPos
+		if removed.EndRev > 0 && end.before(at) {
+			end = at
 		}
 	}
-	if last.pos > r.at.outputAfter(m, last.pos) {
-		r.next = append(r.next, &source{place: m.placeOf(last, last.pos), event: func() *wirepb.FollowEvent {
-			return &wirepb.FollowEvent{Kind: wirepb.FollowEvent_KIND_GAP, Key: m.l.Key, Reason: ReasonOfRemoved}
-		}})
+	gap := func() *wirepb.FollowEvent {
+		return &wirepb.FollowEvent{Kind: wirepb.FollowEvent_KIND_GAP, Key: m.l.Key, Step: stepOfRemoved, Reason: ReasonOfRemoved}
+	}
+	if !r.at.hasState(end) && !r.mayBeOvertaken(end) {
+		r.next = append(r.next, &source{place: end, event: gap})
+	}
+	if output.pos > r.at.outputAfter(m, output.pos) {
+		r.next = append(r.next, &source{place: m.placeOf(output, output.pos), event: gap})
 	}
 }
 
@@ -165,7 +183,9 @@ func reasonOf(gap boardpb.Gap) string {
 	case boardpb.Gap_GAP_ERASED:
 		return "these pieces were erased with the item's result"
 	case boardpb.Gap_GAP_LOST:
-		return "the worker got no answer for these pieces, and had no idempotency key left to repeat them with"
+		return "the worker could not tell which call of a step had emitted these pieces, or could not deliver them"
+	case boardpb.Gap_GAP_KEPT:
+		return "the step was stored from the value that its machine had kept of an earlier attempt"
 	case boardpb.Gap_GAP_FORKED:
 		return "the board was forked without these pieces"
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -12,7 +13,7 @@ import (
 const Grace = time.Minute
 
 // KeptPrefix begins the name of a step that only notes that a machine has kept the value of another step.
-const KeptPrefix = "__kept__/"
+const KeptPrefix = leaseinfo.KeptStepPrefix
 
 // ErrJobFailed refuses a step that would begin after its job has failed.
 var ErrJobFailed = errors.New("its job has already failed")
