@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"raftboard/client/worker/steps"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -18,10 +19,11 @@ const (
 )
 
 // outbox has the pieces of one lease on their way to the board. Only one part of them is in flight at a time, which keeps their order.
-// The methods reset and flush do nothing on a nil outbox, which is what a job has that emits nothing.
+// The methods reset, resetLosers and flush do nothing on a nil outbox, which is what a job has that emits nothing.
 type outbox struct {
 	lease  *Lease
-	warned sync.Once
+	warned sync.Once // of a refusal
+	strays sync.Once // warns of a piece whose step has failed
 
 	mu       sync.Mutex
 	waiting  []*boardpb.Piece
@@ -31,7 +33,8 @@ type outbox struct {
 	added    uint64          // counts the pieces, with joined ones as one
 	answered uint64          // how many of those the board has answered for
 	awaited  uint64          // the most that a flush waits for
-	emitted  map[string]bool // the steps that have pieces since their last reset
+	emitted  map[string]bool // the steps that have pieces or a gap since their last reset
+	gapped   map[string]bool // those among them that have a gap
 	refused  error           // for the next Emit
 	changed  chan struct{}   // closed at the next answer; nil while nobody listens
 }
@@ -39,7 +42,7 @@ type outbox struct {
 // openOutbox makes the outbox at its first use, so that a job without pieces pays nothing for it.
 func (l *Lease) openOutbox() *outbox {
 	if l.outbox.Load() == nil {
-		l.outbox.CompareAndSwap(nil, &outbox{lease: l, emitted: map[string]bool{}})
+		l.outbox.CompareAndSwap(nil, &outbox{lease: l, emitted: map[string]bool{}, gapped: map[string]bool{}})
 	}
 	return l.outbox.Load()
 }
@@ -47,7 +50,13 @@ func (l *Lease) openOutbox() *outbox {
 func sizeOfPiece(p *boardpb.Piece) int { return len(p.Value) + len(p.Step) + pieceExtra }
 
 // add takes a copy of a value that has been checked.
-func (o *outbox) add(ctx context.Context, step string, value []byte) error {
+func (o *outbox) add(ctx context.Context, try *steps.Try, value []byte) error {
+	if try.IsCutOff() && !try.HasLost() {
+		o.strays.Do(func() {
+			o.lease.warn("the step " + try.Step() + " has failed, but a goroutine or the context of it still emits, so readers get a gap; " +
+				"let a step wait for its goroutines, and give a pool the context of the step that it works for")
+		})
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if err := o.await(ctx, func() bool { return o.bytes < maxUnsentBytes }); err != nil {
@@ -57,11 +66,32 @@ func (o *outbox) add(ctx context.Context, step string, value []byte) error {
 		o.refused = nil
 		return fmt.Errorf("the piece was not sent, because the board has refused earlier ones: %w", refused)
 	}
-	o.emitted[step] = true
-	if value = bytes.TrimSpace(value); !o.join(step, value) {
-		o.push(&boardpb.Piece{Step: step, Value: bytes.Clone(value)})
+	switch step := try.Step(); {
+	case try.HasLost():
+	case try.IsCutOff(): // the caller may by now work for any code of the job
+		o.addGap("")
+		for _, running := range o.lease.posts.RunningTries() {
+			if !running.IsCutOff() && !running.HasLost() {
+				o.addGap(running.Step())
+			}
+		}
+	case try.IsShared():
+		o.addGap(step)
+	default:
+		o.emitted[step] = true
+		if value = bytes.TrimSpace(value); !o.join(step, value) {
+			o.push(&boardpb.Piece{Step: step, Value: bytes.Clone(value)})
+		}
 	}
 	return nil
+}
+
+// addGap is called with o.mu held. One gap for each step says enough.
+func (o *outbox) addGap(step string) {
+	if !o.gapped[step] {
+		o.emitted[step], o.gapped[step] = true, true
+		o.push(&boardpb.Piece{Step: step, Lost: true})
+	}
 }
 
 // join adds a string to the last waiting piece, if that is a string of the same step and has room for it.
@@ -70,7 +100,7 @@ func (o *outbox) join(step string, value []byte) bool {
 		return false
 	}
 	last := o.waiting[len(o.waiting)-1]
-	areStrings := !last.Resets && last.Value[0] == '"' && value[0] == '"'
+	areStrings := len(last.Value) > 0 && last.Value[0] == '"' && value[0] == '"'
 	if !areStrings || last.Step != step || len(last.Value)+len(value) > boardpb.MaxPieceBytes {
 		return false
 	}
@@ -90,15 +120,25 @@ func (o *outbox) push(p *boardpb.Piece) {
 }
 
 // reset tells the readers to drop the pieces of a step, if it has any.
-func (o *outbox) reset(step string) {
+func (o *outbox) reset(step string, leavesGap bool) {
 	if o == nil {
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.emitted[step] {
-		delete(o.emitted, step)
-		o.push(&boardpb.Piece{Step: step, Resets: true})
+		o.emitted[step], o.gapped[step] = leavesGap, leavesGap
+		o.push(&boardpb.Piece{Step: step, Resets: true, Lost: leavesGap})
+	}
+}
+
+// resetLosers runs when the job has its result, and resets the steps that have lost a race.
+func (o *outbox) resetLosers(ctx context.Context) {
+	if o == nil {
+		return
+	}
+	for _, try := range o.lease.posts.CutOffLosers(ctx) {
+		o.reset(try.Step(), try.IsShared())
 	}
 }
 

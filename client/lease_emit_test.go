@@ -107,6 +107,95 @@ func TestAReaderEndsWithThePiecesOfTheTriesThatCounted(t *testing.T) {
 	})
 }
 
+func TestAGoroutineThatOutlivesItsFailedStepLeavesAGapAndNoText(t *testing.T) {
+	t.Parallel()
+	for _, givesContext := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+			b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+				pool := make(chan func())
+				defer close(pool)
+				inPool := func(ctx context.Context, text string) {
+					pool <- func() { emitText(t, ctx, l, text) }
+					pool <- func() {}
+				}
+				stale := ctx
+				_, _ = l.Step(ctx, "draft", func(own context.Context) ([]byte, error) {
+					if givesContext {
+						stale = own
+					}
+					go func() {
+						for task := range pool {
+							task()
+						}
+					}()
+					return nil, errors.New("the model broke off")
+				})
+				inPool(stale, "between")
+				_, err := l.Step(ctx, "draft", func(own context.Context) ([]byte, error) {
+					inPool(own, "right")
+					inPool(stale, "late")
+					return nil, nil
+				})
+				return client.Done{}, err
+			}, "jobs/a 1 done"), nil)
+			if r := b.follow("jobs/a")(); !maps.Equal(r.texts, map[string]string{"draft": "right"}) || r.gaps != 2 {
+				t.Errorf("the reader has %+v", r)
+			}
+		})
+	}
+}
+
+func TestOverlappingCallsOfOneNameLeaveAGapAndNoText(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			var calls sync.WaitGroup
+			for i, name := range []string{"draft", "draft", "quiet", "quiet"} {
+				calls.Go(func() {
+					time.Sleep(time.Duration(i) * time.Second)
+					_, _ = l.Step(ctx, name, func(ctx context.Context) ([]byte, error) {
+						if name == "draft" {
+							emitText(t, ctx, l, "mixed")
+						}
+						time.Sleep(5 * time.Second)
+						return nil, nil
+					})
+				})
+			}
+			calls.Wait()
+			return client.Done{}, nil
+		}, "jobs/a 1 done"), nil)
+		if r := b.follow("jobs/a")(); len(r.texts) > 0 || r.gaps != 1 {
+			t.Errorf("the reader has %+v", r)
+		}
+	})
+}
+
+func TestAStepThatLosesARaceOrIsRefusedLeavesNoPieces(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			go func() {
+				_, _ = l.Step(ctx, "slow", func(ctx context.Context) ([]byte, error) {
+					emitText(t, ctx, l, "half")
+					<-ctx.Done()
+					return nil, ctx.Err()
+				})
+			}()
+			_, _ = l.Step(ctx, "refused", func(ctx context.Context) ([]byte, error) { return []byte("no JSON"), l.Emit(ctx, []byte("1")) })
+			_, err := l.Step(ctx, "quick", func(ctx context.Context) ([]byte, error) {
+				time.Sleep(time.Second)
+				return nil, l.Emit(ctx, []byte(`"whole"`))
+			})
+			return client.Done{}, err
+		}, "jobs/a 1 done"), nil)
+		b.follow("jobs/a")().want(t, map[string]string{"quick": "whole"})
+	})
+}
+
 func TestAStepAndAWaitComeBehindTheirPieces(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

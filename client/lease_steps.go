@@ -89,6 +89,7 @@ func (s jobStep) run(ctx context.Context, fn stepFunc) ([]byte, error) {
 		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)
 	}
 	defer call.Close()
+	defer s.replaceMixedPieces(ctx, call)
 	if use == steps.Overlap {
 		s.Warn(steps.Overlapped(s.name))
 	}
@@ -98,7 +99,7 @@ func (s jobStep) run(ctx context.Context, fn stepFunc) ([]byte, error) {
 	}
 	// Another call with the same name began at the last moment, so a result from the board must not be used.
 	if source == storedBefore {
-		return s.compute(ctx, fn)
+		return s.computeWithPieces(ctx, steps.NewTry(s.name, call), steps.Shared, fn)
 	}
 	// This call has just stored its result, perhaps after the other call had cleared the name. So it removes the result again.
 	return result, s.forget(ctx)
@@ -151,14 +152,17 @@ func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn
 }
 
 func (s jobStep) computeAndStore(ctx context.Context, call steps.Call, use steps.Use, fn stepFunc) ([]byte, stepSource, error) {
-	result, err := s.computeWithPieces(ctx, call, use, fn)
-	if err != nil || call.Shared() {
+	try := steps.NewTry(s.name, call)
+	result, err := s.computeWithPieces(ctx, try, use, fn)
+	lacksPieces := try.HasLost() // a later attempt would skip the step, and readers would never get them
+	if err != nil || call.Shared() || lacksPieces {
 		return result, unstored, err
 	}
 	if err = checkResultSize(result); err == nil {
 		err = s.send(ctx, &boardpb.StoreSteps{Steps: []*boardpb.StepValue{{Name: s.name, Value: result}}})
 	}
 	if err != nil {
+		s.failAtStoring(ctx, try, err)
 		return nil, unstored, s.notStored(ctx, result, err)
 	}
 	return result, storedNow, nil

@@ -55,6 +55,9 @@ func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardp
 // submitLast sends a command that ends the lease, together with the unsent part of the attempt's log.
 // The attempt's counts never arrive later than its result, and nor do its pieces.
 func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
+	if cmd.GetComplete() != nil {
+		l.outbox.Load().resetLosers(work)
+	}
 	if err := l.outbox.Load().flush(ctx); err != nil {
 		return answer{}, err
 	}

@@ -24,6 +24,7 @@ type PostCounter struct {
 
 type runningStep struct {
 	name  string
+	try   *Try
 	outer *runningStep
 	ended bool
 }
@@ -57,7 +58,7 @@ func (c *PostCounter) EnterStep(ctx context.Context, name string) (leave func())
 		c.running, c.labeled = map[string]*runningStep{}, map[string]*runningStep{}
 	}
 	before := c.running[caller.id]
-	step := &runningStep{name: name, outer: cmp.Or(before, c.labeled[caller.label])}
+	step := &runningStep{name: name, try: TryIn(ctx), outer: cmp.Or(before, c.labeled[caller.label])}
 	c.running[caller.id], c.labeled[label] = step, step
 	return func() {
 		setLabel(ctx, caller.label)

@@ -86,8 +86,29 @@ func (c *stepCall) begin() (steps.Use, error) {
 		return steps.First, err
 	}
 	// Another process may have appended meanwhile, so only a second reading shows where this call stands.
-	_, running, err = c.replay()
-	return running[c.id], err
+	name, running, err := c.replay()
+	if err != nil || running[c.id] == steps.First {
+		return steps.First, err
+	}
+	return running[c.id], c.cutOffOthers(name.Shared())
+}
+
+// CutOffFile implements [steps.SharedCall].
+func (c *stepCall) CutOffFile() string { return c.cutOffFileOf(c.id) }
+
+func (c *stepCall) cutOffFileOf(call string) string { return c.eventFile + "-" + call + "-cut-off" }
+
+// cutOffOthers tells the processes of the name's other calls that their pieces no longer count. A call that was killed could not.
+// If calls overlap, the same goes for this one. A call that has returned keeps its pieces.
+func (c *stepCall) cutOffOthers(isShared bool) error {
+	text, err := os.ReadFile(c.eventFile)
+	for line := range strings.Lines(string(text)) {
+		event, call, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if event == callFailed || isShared && event == callBegan {
+			err = errors.Join(err, os.WriteFile(c.cutOffFileOf(call), nil, 0o644))
+		}
+	}
+	return err
 }
 
 // replay returns the state of the name, and the calls that have not ended.

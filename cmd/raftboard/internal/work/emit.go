@@ -38,7 +38,7 @@ raftboard work claims/poem --until-empty -- raftboard emit --text -`,
 			if err := a.dialForJob(); err != nil {
 				return err
 			}
-			ctx = steps.InStep(ctx, cli.Getenv(steps.StepVariable))
+			ctx = steps.InTry(ctx, steps.InheritedTry())
 			loop := held.Attach(a.remote.Conn, a.g.Board)
 			valueIsStdin := slices.Equal(args, []string{userfile.Standard}) && value.File == ""
 			fileIsStdin := len(args) == 0 && value.File == userfile.Standard

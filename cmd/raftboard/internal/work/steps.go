@@ -224,7 +224,7 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string, read
 	var out stepOutput
 	hadInput := a.hasInputLeft()
 	cmd := program.Command(argv...)
-	cmd.Env = append(cmd.Environ(), steps.StepVariable+"="+name)
+	cmd.Env = append(cmd.Environ(), steps.TryIn(ctx).Environ()...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.console.Stdin, io.MultiWriter(&out, readers), a.console.Stderr
 	cmd.WaitDelay = 2 * time.Second
 	err := job.AsExitError(starter.Run(context.WithoutCancel(ctx), cmd))
