@@ -10,6 +10,8 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from contextvars import copy_context
+from dataclasses import replace
+from functools import partial
 
 import pytest
 from cluster import Cluster
@@ -29,6 +31,11 @@ def texts(events):
         elif event.kind == "reset":
             shown.pop((event.key, event.step), None)
     return {step if key == "claims/run" else f"{key} {step}": text for (key, step), text in shown.items()}
+
+
+def with_gaps(events):
+    """Show a gap as a question mark."""
+    return texts(replace(event, kind="piece", value="?") if event.kind == "gap" else event for event in events)
 
 
 def until(events, condition):
@@ -145,15 +152,15 @@ def test_threads_emit_for_their_steps_or_are_refused(board, run):
     assert texts(board.follow(run)) == {"alone": "from a pool", "a": "a" * 500, "b": "b" * 500}
 
 
-def test_tasks_emit_for_their_steps_and_one_that_outlives_a_failure_is_ignored(board, run, options):
+def test_tasks_emit_for_their_steps_and_an_emitter_that_outlives_a_failure_is_ignored(board, run, options):
     async def job(lease):
-        async def slowly(text):
+        async def slowly(text, emit=lease.emit):
             for letter in text:
-                lease.emit(letter)
+                emit(letter)
                 await asyncio.sleep(0)
 
         async def fail():
-            stray.append(asyncio.create_task(slowly("x" * 50)))
+            stray.append(asyncio.create_task(slowly("x" * 50, lease.emitter())))
             await slowly("wrong")
             raise OSError
 
@@ -170,6 +177,87 @@ def test_tasks_emit_for_their_steps_and_one_that_outlives_a_failure_is_ignored(b
 
     asyncio.run(raftboard.connect_async(**options).work("claims/*", job, until_empty=True))
     assert texts(board.follow(run)) == {"a": "a" * 100, "b": "b" * 100, "c": "right", "d": "thread"}
+
+
+@pytest.mark.parametrize(
+    ("bind", "expected"),
+    [
+        (lambda lease: lease.emit, {"draft": "right?!", "": "?"}),
+        (lambda lease: partial(copy_context().run, lease.emit), {"draft": "right?!", "": "?"}),
+        (lambda lease: lease.emitter(), {"draft": "right!"}),
+    ],
+)
+def test_a_thread_that_outlives_its_failed_step_adds_nothing_to_the_retry(board, run, bind, expected):
+    def fail():
+        leftovers.append(bind(lease))
+        say(lease, "wrong", OSError())
+
+    def again():
+        pool.submit(lease.emitter(), "right").result()
+        list(pool.map(leftovers[0], ["late"]))
+        lease.emit("!")
+
+    leftovers = []
+    with board.claim(run) as lease, ThreadPoolExecutor() as pool:
+        with suppress(OSError):
+            lease.step("draft", fail)
+        pool.submit(leftovers[0], "between").result()
+        lease.step("draft", again)
+        lease.complete()
+    assert with_gaps(board.follow(run)) == expected
+
+
+@pytest.mark.parametrize("second", ["two", ""])
+def test_overlapping_calls_of_one_name_leave_a_gap(board, run, options, second):
+    async def job(lease):
+        async def first():
+            lease.emit("one")
+            await lease.step("inner", say, lease, "")
+            await asyncio.create_task(lease.step("draft", say, lease, second), context=outside)
+
+        outside = copy_context()
+        await lease.step("draft", first)
+        await asyncio.gather(lease.step("quiet", asyncio.sleep, 0), lease.step("quiet", asyncio.sleep, 0))
+
+    asyncio.run(raftboard.connect_async(**options).work("claims/*", job, until_empty=True, max_attempts=1))
+    assert with_gaps(board.follow(run)) == {"draft": "?"}
+
+
+def test_a_step_that_is_stored_from_its_kept_value_has_a_gap(board, run, configure):
+    def draft(lease):
+        lease.emit(f"attempt {lease.attempt}")
+        return "x" * 5000
+
+    def job(lease):
+        return len(lease.step("draft", draft, lease))
+
+    configure("max_value_bytes=1000")
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/*", job, until_empty=True)
+    configure("max_value_bytes=10000")
+    board.retry(run)
+    board.work("claims/*", job, until_empty=True)
+    assert (with_gaps(board.follow(run)), board.result(run)) == ({"draft": "?"}, 5000)
+
+
+def test_pieces_wait_while_the_board_has_no_idempotency_key_left(board, run, relay):
+    refusal = json.dumps({"code": "limit_idempotency_keys", "status": 429, "retry_after_ms": 3_600_000}).encode()
+    head = b"HTTP/1.1 429 Too Many Requests\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n"
+    with relay.board.claim(run) as lease:
+        relay.own_answers_for = b"once"
+        relay.own_answers += [head % len(refusal) + refusal] * 3
+        lease.step("draft", lease.emit, "once")
+        lease.complete()
+    assert (texts(board.follow(run)), relay.own_answers) == ({"draft": "once"}, [])
+
+
+def test_pieces_that_a_proxy_refuses_leave_a_gap(board, run, relay):
+    with relay.board.claim(run) as lease:
+        relay.own_answers_for = b"xxxx"
+        relay.own_answers.append(b"HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n")
+        lease.step("draft", lease.emit, "x" * 5000)
+        lease.complete()
+    assert with_gaps(board.follow(run)) == {"draft": "?"}
 
 
 def test_a_piece_that_cannot_be_sent_fails_only_its_call(board, run):
@@ -376,6 +464,21 @@ def test_a_program_under_the_command_line_sends_its_pieces_before_it_ends(
     command = [binary, "work", "claims/*", *flags, "--", sys.executable, "-c", script]
     subprocess.run(command, env=environment, check=True, timeout=120)
     assert texts(board.follow(run)) == {"": "hello"}
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="the job is a shell script")
+def test_a_program_that_outlives_its_step_of_the_command_line_leaves_a_gap(
+    board, run, binary, node, options, python_environment, tmp_path
+):
+    script = "import raftboard\nwith raftboard.connect().adopt() as lease:\n    lease.emit('late')"
+    job = """mkfifo go over
+    "$BIN" step draft -- sh -c '(read _ <go; "$PYTHON" -c "$SCRIPT"; echo >over) >/dev/null & exit 1'
+    "$BIN" step draft -- sh -c 'echo >go; read _ <over; "$BIN" emit --text right'"""
+    flags = f"--endpoints={node.grpc[0]}", f"-b={options['board']}", "--timeout=1m", "--until-empty"
+    variables = {"RAFTBOARD_URL": options["url"], "BIN": str(binary), "PYTHON": sys.executable, "SCRIPT": script}
+    command = [binary, "work", "claims/*", *flags, "--", "sh", "-c", job]
+    subprocess.run(command, env=python_environment | variables, cwd=tmp_path, check=True, timeout=120)
+    assert with_gaps(board.follow(run)) == {"draft": "?right", "": "?"}
 
 
 def test_a_node_of_a_resumable_graph_emits_inside_a_step(board, run):

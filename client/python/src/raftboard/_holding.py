@@ -263,8 +263,9 @@ class Hold:
             self.reset_pieces(step)
 
     def reset_pieces(self, step: str) -> None:
+        """If calls of the name have overlapped, some of the pieces may count, so a gap takes their place."""
         if self._outbox:
-            self._outbox.reset(step)
+            self._outbox.reset(step, leaves_gap=self.steps.is_shared(step))
 
     async def flush_pieces(self) -> None:
         if self._outbox:

@@ -17,7 +17,7 @@ from ._client import Client
 from ._config import File
 from ._counts import Totals, checked_counts
 from ._disk import Attach, Hidden
-from ._emitting import emit
+from ._emitting import emit, emitter
 from ._engine import BlockingRunner, T, drive, log
 from ._errors import Error, Gone, RateLimited, Unavailable, refused
 from ._guesses import explaining_arguments
@@ -169,6 +169,13 @@ class ItemGrant(Grant, Generic[Input]):
         and the next call raises that refusal. This waits only while 8 MiB are unsent, and raises NotDone if that lasts.
         """
         emit(self._held, value)
+
+    def emitter(self) -> Callable[[object], None]:
+        """Return an `emit` that belongs to the caller's step in any thread, task or callback.
+
+        Once that step has failed, it emits nothing. A plain `emit` cannot be sure of that, and leaves a gap.
+        """
+        return emitter(self._held)
 
     def add(self, /, *unnamed: Never, **amounts: float | None) -> None:
         """Add what one call has cost, as in `add(usd=0.02, tokens=1200)`. This never waits, so it needs no `await`.

@@ -1,17 +1,21 @@
 """Holds what a job emits until the board has it, and sends it in order.
 
 A *piece* is one value of a job's output, and a *reset* tells readers to drop the pieces of a step that has failed.
-Any thread may add them. The coroutines run on the engine, which is the client's background thread.
+A *gap* tells them that some are missing. Any thread may add them.
+The coroutines run on the engine, which is the client's background thread.
 """
 
 import asyncio
+import os
 import threading
 from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 
+from ._config import setting
 from ._engine import backoff, log
-from ._errors import Error, LeaseLost, NotDone, Unavailable, UnknownOutcome
+from ._errors import Error, LeaseLost, NotDone, RateLimited, Unavailable, UnknownOutcome
 from ._records import Object, encode
 from ._request import Request
 from ._session import Session
@@ -28,7 +32,9 @@ TICK = 0.025
 @dataclass(slots=True)
 class _Piece:
     step: str
-    json: bytearray | None  # A reset has none.
+    json: bytearray | None = None
+    resets: bool = False
+    is_gap: bool = False
 
     @property
     def size(self) -> int:
@@ -44,8 +50,15 @@ class _Piece:
         return True
 
     def encoded(self) -> bytes:
-        member = b'"reset":true' if self.json is None else b'"value":' + self.json
-        return b'{"step":%b,%b}' % (encode(self.step), member)
+        if self.json is None:
+            return encode({"step": self.step, "reset": self.resets, "lost": self.is_gap})
+        return b'{"step":%b,"value":%b}' % (encode(self.step), bytes(self.json))
+
+
+def cut_off_command(grant: Object) -> str:
+    """Return the name of the `raftboard step` that has started this process, if its pieces no longer count, or ""."""
+    is_cut_off = grant["lease"] == setting(None, "LEASE") and os.path.lexists(setting(None, "STEP_CUT_OFF"))
+    return setting(None, "STEP") if is_cut_off else ""
 
 
 class Outbox:
@@ -69,6 +82,7 @@ class Outbox:
         self._bytes = 0  # Of the unsent pieces, and of those on their way.
         self._added = self._settled = 0  # How many pieces there have been, and how many need no more sending.
         self._steps: set[str] = set()  # Those that have emitted since their last reset.
+        self._gapped: set[str] = set()  # Those among them that have a gap.
         self._is_sending = False
         self._sender: asyncio.Task[None] | None = None
         self._hurry = asyncio.Event()
@@ -77,29 +91,39 @@ class Outbox:
         self._has_warned = False
         self._doubt: Unavailable | None = None  # The board may lack some pieces, and they cannot be sent again.
 
-    def add(self, step: str, data: bytes, patience: float, is_cut_off: Callable[[], bool]) -> None:
-        """If too much is unsent, wait for room, and raise after `patience` seconds."""
+    @contextmanager
+    def room(self, patience: float) -> Iterator[None]:
+        """Call `add` and `add_gap` in this block. If too much is unsent, wait, and raise after `patience` seconds."""
         with self._lock:
-            has_room = self._lock.wait_for(lambda: self._bytes < MAX_UNSENT_BYTES, patience)
-            if is_cut_off():  # Another thread has just reset the step.
-                return
-            refusal, self._refusal = self._refusal, None
-            if error := refusal or self._doubt:
-                raise error
-            if not has_room:
+            if not self._lock.wait_for(lambda: self._bytes < MAX_UNSENT_BYTES, patience):
                 message = f"{self._grant['key']} has emitted {self._bytes:,} bytes that the board has not taken yet"
                 raise NotDone.make("unavailable", message, "check that the cluster is up, or emit less")
-            self._steps.add(step)
-            if self._unsent and self._unsent[-1].join(step, data):
-                self._bytes += len(data) - 2
-            else:
-                self._append(_Piece(step, bytearray(data)))
+            yield
 
-    def reset(self, step: str) -> None:
+    def add(self, step: str, data: bytes) -> None:
+        refusal, self._refusal = self._refusal, None
+        if error := refusal or self._doubt:
+            raise error
+        self._steps.add(step)
+        if self._unsent and self._unsent[-1].join(step, data):
+            self._bytes += len(data) - 2
+        else:
+            self._append(_Piece(step, bytearray(data)))
+
+    def add_gap(self, step: str) -> None:
+        if step not in self._gapped:
+            self._steps.add(step)
+            self._gapped.add(step)
+            self._append(_Piece(step, is_gap=True))
+
+    def reset(self, step: str, *, leaves_gap: bool) -> None:
         with self._lock:
-            if step in self._steps:
+            if step not in self._steps:
+                return
+            self._append(_Piece(step, resets=True, is_gap=leaves_gap))
+            if not leaves_gap:
                 self._steps.remove(step)
-                self._append(_Piece(step, None))
+                self._gapped.discard(step)
 
     def _append(self, piece: _Piece) -> None:
         self._unsent.append(piece)
@@ -167,6 +191,9 @@ class Outbox:
     async def _deliver(self, pieces: list[_Piece]) -> None:
         try:
             await self._until_answered(pieces)
+            step = cut_off_command(self._grant)
+            if step and any(piece.json and piece.step == step for piece in pieces):  # They may be behind its reset.
+                await self._send_gaps([step, ""])
         except LeaseLost:  # The job hears of that from its lease, and the board resets what is not stored.
             pass
         except Unavailable as error:
@@ -181,6 +208,13 @@ class Outbox:
             if not self._has_warned:  # The job may end before it emits again.
                 log.warning("the readers of %s lack some of what it has emitted: %s", self._grant["key"], error)
             self._refusal, self._has_warned = error, True
+            has_left_gap = error.code == "limit_board_bytes" or error.json.get("field") == "hook"
+            if not has_left_gap:  # The board may never have seen them, as behind a proxy.
+                await self._send_gaps(piece.step for piece in pieces)
+
+    async def _send_gaps(self, steps: Iterable[str]) -> None:
+        with suppress(Error):
+            await self._until_answered([_Piece(step, is_gap=True) for step in dict.fromkeys(steps)])
 
     async def _until_answered(self, pieces: list[_Piece]) -> None:
         body = b'{"pieces":[%b]}' % b",".join(piece.encoded() for piece in pieces)
@@ -192,9 +226,8 @@ class Outbox:
                 if not error.idempotency_key:  # The worker has given up the request that they were a part of.
                     raise
                 request = replace(request, key=error.idempotency_key)
-            except Error as error:
-                if not (isinstance(error, Unavailable) or error.code == "limit_requests"):
-                    raise
+            except (Unavailable, RateLimited):  # The board has not seen them, so it has left no gap.
+                pass
             else:
                 if answer["outcome"] != "ok":  # A hook can answer with a conflict.
                     raise Error(answer)

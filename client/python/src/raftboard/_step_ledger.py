@@ -55,6 +55,7 @@ class StepCall:
     name: StepName
     started: bool = False  # Its function has been called.
     has_result: bool = False  # Its function has returned.
+    has_failed: bool = False  # It has raised, although the board may have stored its result.
     is_cut_off: bool = False  # Readers drop its pieces, because it has failed, or the job has ended without it.
     inside: tuple[str, ...] = ()  # The steps around it, the outermost first.
     is_jobs_own: bool = False  # The job's own thread or one of its tasks runs it, and no pool.
@@ -70,6 +71,7 @@ class StepLedger:
         self.fatal: Exception | None = None  # An error that parks the item, even if the job catches it.
         self.closed = False  # The attempt is ending or has ended, so no step may start.
         self.failures = 0  # How many steps that ran in a task of their own have raised.
+        self.has_failed_call = False  # Some step has raised, and may have left threads running.
         self.entered = 0  # How many calls of `step` have begun.
         self.not_begun: dict[Coro[Any], str] = {}  # The calls that nobody has awaited yet, each with a description.
         self.resumed = False  # This attempt has skipped a step, because an earlier attempt had stored it.
@@ -131,6 +133,9 @@ class StepLedger:
 
     def owns(self, call: StepCall) -> bool:
         return self._names.get(call.name.text) is call.name
+
+    def is_shared(self, text: str) -> bool:
+        return text in self._names and self._names[text].shared
 
     def running(self) -> list[StepCall]:
         with self._lock:

@@ -53,6 +53,8 @@ async def run_step(
     returned = False
 
     def leave(_: object = None) -> None:
+        if call.name.shared:  # This comes last, because forgetting the stored step resets its gaps too.
+            hold.reset_pieces(name)
         hold.steps.leave(call, returned=returned)
         hold.gate.leave(call, failed=not returned)
 
@@ -161,6 +163,7 @@ class _Step:
             try:
                 return await self._run_and_store()
             except BaseException as error:
+                self.call.has_failed = self.hold.steps.has_failed_call = True
                 is_refused = isinstance(error, Error) and not isinstance(error, Unavailable | LeaseLost)
                 if is_refused or not self.is_handed_in:  # Otherwise the step may be stored, and its pieces must stay.
                     self.call.is_cut_off = True
