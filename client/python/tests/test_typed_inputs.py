@@ -1,5 +1,7 @@
 """A worker parses each input into the type that it names."""
 
+import inspect
+import typing
 from dataclasses import dataclass, field
 from datetime import date
 from typing import NotRequired, TypedDict
@@ -7,6 +9,7 @@ from typing import NotRequired, TypedDict
 import pytest
 from test_attempts import work  # noqa: F401
 
+import raftboard
 from raftboard import AsyncLease, Item, Lease, StopWork
 
 
@@ -82,3 +85,14 @@ def test_a_fault_of_the_type_parks_nothing(board, work):  # noqa: F811
 
 def test_the_annotations_of_a_job_work_at_run_time():
     assert (Lease[Ask].__args__, AsyncLease[Ask].__args__) == ((Ask,), (Ask,))
+
+
+@pytest.mark.parametrize("board_class", [raftboard.Board, raftboard.AsyncBoard])
+@pytest.mark.parametrize("name", ["work", "work_batch"])
+def test_the_overloads_have_every_argument_of_their_method(board_class, name):
+    method = getattr(board_class, name)
+    without_input, with_input = typing.get_overloads(method)
+    for variant in without_input, with_input:
+        named = dict(inspect.signature(variant).parameters)
+        (keywords,) = typing.get_args(named.pop("options").annotation)
+        assert {*named, *keywords.__annotations__} == set(inspect.signature(method).parameters)

@@ -1,8 +1,9 @@
 """mypy checks this file, to show that the blocking client keeps the types of the asyncio one."""
 
+import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, assert_type
+from typing import Any, TypedDict, assert_type
 
 from raftboard import AsyncBoard, AsyncLease, Board, Entry, Event, Lease, Lock, Message, Result, Retried, Rule, Steered
 
@@ -61,6 +62,10 @@ class Ask:
     topic: str
 
 
+class Fields(TypedDict):
+    topic: str
+
+
 async def typed_inputs(board: Board, async_board: AsyncBoard) -> None:
     def job(lease: Lease[Ask]) -> None:
         assert_type(lease.input, Ask)
@@ -74,6 +79,8 @@ async def typed_inputs(board: Board, async_board: AsyncBoard) -> None:
 
     def either(lease: Lease[Ask | int]) -> None: ...
 
+    def plain_json(lease: Lease[Fields | list[int] | str | int | None]) -> None: ...
+
     def untyped(lease: Lease) -> None:
         assert_type(lease.input, Any)
 
@@ -81,9 +88,16 @@ async def typed_inputs(board: Board, async_board: AsyncBoard) -> None:
     board.work("claims/*", either, input=Ask | int)
     board.work("claims/*", untyped)
     board.work("claims/*", lambda lease: assert_type(lease.input, Any))
-    board.work("claims/*", lambda lease: assert_type(lease.input, list[Ask]), input=list[Ask])
+    board.work("claims/*", lambda lease: lease.input[0].title, input=list[Ask])  # type: ignore[attr-defined]
     board.work("claims/*", lambda lease: lease.input.title, input=Ask)  # type: ignore[attr-defined]
     board.work("claims/*", job, input=int)  # type: ignore[arg-type]
-    board.work_batch("claims/*", lambda leases: [assert_type(leases[0].input, Ask)], size=1, input=Ask)
+    board.work("claims/*", job)  # type: ignore[type-var]
+    board.work("claims/*", either)  # type: ignore[type-var]
+    board.work("claims/*", plain_json, until_empty=True)
+    board.work("claims/*", untyped, concurrency="2")  # type: ignore[call-overload]
+    await asyncio.to_thread(board.work, "claims/*", untyped, until_empty=True)
+    await async_board.work("claims/*", async_job)  # type: ignore[type-var]
+    await async_board.work_batch("claims/*", batch, size=8)  # type: ignore[type-var]
+    board.work_batch("claims/*", lambda leases: [leases[0].input.title], size=1, input=Ask)  # type: ignore[attr-defined]
     await async_board.work("claims/*", async_job, input=Ask)
     await async_board.work_batch("claims/*", batch, size=8, input=Ask)

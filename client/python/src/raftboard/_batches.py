@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, Unpack, overload
 
 from ._attachments import keep_unanswered, share_patience, store_outputs
 from ._attempt_log import Capturing
@@ -39,7 +39,7 @@ from ._errors import (
     refused,
 )
 from ._holding import Hold, SharedRenewals, failure_request, release_for, send_with_reports, warn_of_inputs
-from ._inputs import Input, InputType
+from ._inputs import Input, InputType, Json
 from ._job_context import writes_under
 from ._latch import Latch
 from ._lease import AsyncLease, ItemGrant
@@ -53,6 +53,7 @@ from ._slots import SlotClaim
 from ._step_ending import FinishingSteps, outcomes_after_steps
 from ._stopping import run_until_halted
 from ._summary import WorkSummary
+from ._work_keywords import WorkKeywords
 from ._worker import BaseWorker, ExplainingErrors, Flag, WorkOptions, name_some
 from ._worker_log import outlook
 
@@ -149,13 +150,35 @@ class BatchCalls(QueueCalls):
             raise first
         return [Result.parse(row) for row in rows]
 
+    @overload
+    async def work_batch(
+        self,
+        pattern: str,
+        function: Callable[[Sequence[AsyncLease[Json]]], Awaitable[Iterable[Any] | None]],
+        *,
+        size: int,
+        input: None = None,
+        **options: Unpack[WorkKeywords],
+    ) -> WorkSummary: ...
+
+    @overload
     async def work_batch(
         self,
         pattern: str,
         function: Callable[[Sequence[AsyncLease[Input]]], Awaitable[Iterable[Any] | None]],
         *,
         size: int,
-        input: InputType[Input] = None,
+        input: InputType[Input],
+        **options: Unpack[WorkKeywords],
+    ) -> WorkSummary: ...
+
+    async def work_batch(
+        self,
+        pattern: str,
+        function: Callable[[Sequence[AsyncLease[Input]]], Awaitable[Iterable[Any] | None]],
+        *,
+        size: int,
+        input: InputType[Input] | None = None,
         concurrency: int = 1,
         ttl: float | None = None,
         until_empty: bool = False,

@@ -4,7 +4,7 @@ import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, closing
 from functools import partial, wraps
-from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
 
 from ._attempt_log import Capturing
 from ._batches import BatchJob, BatchWorker, returned_for
@@ -16,7 +16,7 @@ from ._disk import Hidden
 from ._engine import BlockingRunner, Coro, drive
 from ._following import AsyncFollow, RunEvent
 from ._guesses import checking_arguments
-from ._inputs import Input, InputType
+from ._inputs import Input, InputType, Json
 from ._lease import AsyncLease, ItemGrant
 from ._locks import AsyncLock, PathGrant
 from ._phases import AsyncPhaseLock
@@ -26,6 +26,7 @@ from ._steps import Args, run_step
 from ._stopping import JobThreads
 from ._summary import WorkSummary
 from ._watch import AsyncWatch
+from ._work_keywords import BlockingWorkKeywords
 from ._worker import Flag, Worker, WorkOptions
 
 P = ParamSpec("P")
@@ -360,13 +361,35 @@ class Board(Client):
     directory = _call(AsyncBoard.directory)
     bids = _call(AsyncBoard.bids)
 
+    @overload
+    def work(
+        self,
+        pattern: str,
+        function: Callable[[Lease[Json]], Any],
+        *,
+        input: None = None,
+        scope: Patterns | None = None,
+        **options: Unpack[BlockingWorkKeywords],
+    ) -> WorkSummary: ...
+
+    @overload
+    def work(
+        self,
+        pattern: str,
+        function: Callable[[Lease[Input]], Any],
+        *,
+        input: InputType[Input],
+        scope: Patterns | None = None,
+        **options: Unpack[BlockingWorkKeywords],
+    ) -> WorkSummary: ...
+
     @checking_arguments
     def work(
         self,
         pattern: str,
         function: Callable[[Lease[Input]], Any],
         *,
-        input: InputType[Input] = None,
+        input: InputType[Input] | None = None,
         scope: Patterns | None = None,
         concurrency: int = 1,
         ttl: float | None = None,
@@ -403,6 +426,28 @@ class Board(Client):
 
     work.__doc__ = AsyncBoard.work.__doc__
 
+    @overload
+    def work_batch(
+        self,
+        pattern: str,
+        function: Callable[[Sequence[Lease[Json]]], Iterable[Any] | None],
+        *,
+        size: int,
+        input: None = None,
+        **options: Unpack[BlockingWorkKeywords],
+    ) -> WorkSummary: ...
+
+    @overload
+    def work_batch(
+        self,
+        pattern: str,
+        function: Callable[[Sequence[Lease[Input]]], Iterable[Any] | None],
+        *,
+        size: int,
+        input: InputType[Input],
+        **options: Unpack[BlockingWorkKeywords],
+    ) -> WorkSummary: ...
+
     @checking_arguments
     def work_batch(
         self,
@@ -410,7 +455,7 @@ class Board(Client):
         function: Callable[[Sequence[Lease[Input]]], Iterable[Any] | None],
         *,
         size: int,
-        input: InputType[Input] = None,
+        input: InputType[Input] | None = None,
         concurrency: int = 1,
         ttl: float | None = None,
         until_empty: bool = False,

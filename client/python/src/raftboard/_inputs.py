@@ -1,5 +1,6 @@
 """Parses an item's input into the type that a worker has named."""
 
+from collections.abc import Mapping, Sequence
 from types import UnionType
 from typing import TYPE_CHECKING, Any, TypeAlias, get_origin
 
@@ -10,12 +11,15 @@ if TYPE_CHECKING:  # Type checkers bring this module along. The TypeVar of Pytho
     from typing_extensions import TypeVar
 
     Input = TypeVar("Input", covariant=True, default=Any)
+    # What an input can be if nothing parses it. The bound admits a TypedDict, and refuses any other class.
+    Json = TypeVar("Json", bound=Mapping[str, object] | Sequence[object] | float | None, default=Any)
 else:
     from typing import TypeVar
 
     Input = TypeVar("Input", covariant=True)
+    Json = TypeVar("Json")
 
-InputType: TypeAlias = type[Input] | UnionType | None
+InputType: TypeAlias = type[Input] | UnionType
 
 
 def check_input_type(hint: object) -> None:

@@ -5,7 +5,7 @@ import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from os.path import commonprefix
 from pathlib import Path
-from typing import Any
+from typing import Any, Unpack, overload
 
 from ._attempt_log import Capturing
 from ._backlog import Item, Posted, asking, check_backlog, item_json, prepare
@@ -16,7 +16,7 @@ from ._config import setting
 from ._disk import Attach, Hidden
 from ._engine import backoff, log, now
 from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, check_granted, refused
-from ._inputs import Input, InputType
+from ._inputs import Input, InputType, Json
 from ._job_context import writes_under
 from ._job_posts import between_waits, child_members, parent_of_post, posting_as, send_in_turn, taking_name
 from ._lease import AsyncLease, ItemGrant, handle_of
@@ -30,6 +30,7 @@ from ._spans import inherited_context
 from ._stopping import run_until_halted
 from ._summary import WorkSummary
 from ._transfer import Progress, Transfer, references
+from ._work_keywords import WorkKeywords
 from ._worker import Flag, Worker, WorkOptions
 
 
@@ -293,12 +294,34 @@ class QueueCalls(Client):
         claim.delivered = True
         return [AsyncLease(hold, self) for hold in claim.holds]
 
+    @overload
+    async def work(
+        self,
+        pattern: str,
+        function: Callable[[AsyncLease[Json]], Awaitable[Any]],
+        *,
+        input: None = None,
+        scope: Patterns | None = None,
+        **options: Unpack[WorkKeywords],
+    ) -> WorkSummary: ...
+
+    @overload
     async def work(
         self,
         pattern: str,
         function: Callable[[AsyncLease[Input]], Awaitable[Any]],
         *,
-        input: InputType[Input] = None,
+        input: InputType[Input],
+        scope: Patterns | None = None,
+        **options: Unpack[WorkKeywords],
+    ) -> WorkSummary: ...
+
+    async def work(
+        self,
+        pattern: str,
+        function: Callable[[AsyncLease[Input]], Awaitable[Any]],
+        *,
+        input: InputType[Input] | None = None,
         scope: Patterns | None = None,
         concurrency: int = 1,
         ttl: float | None = None,
