@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -51,12 +52,15 @@ func TraceFrom(ctx context.Context) Trace {
 	return t
 }
 
+// mayPost tells whether a write, which may be nil, can create its key. In a queue's namespace, that posts an item.
+func mayPost(set *boardpb.Set) bool { return set != nil && set.IfVersion == 0 && set.Generation == 0 }
+
 // traceFor returns the trace context that goes with a command, or nil, and a function to call with the command's error.
 func (c *Client) traceFor(ctx context.Context, cmd *boardpb.Command) (*boardpb.TraceContext, func(error)) {
 	end := func(error) {}
-	items, set := cmd.GetEnqueue().GetItems(), cmd.GetSet()
-	createsKey := set != nil && set.IfVersion == 0 && !set.Overwrite // in a queue's namespace, that posts an item
-	if len(items) == 0 && !createsKey {
+	items := cmd.GetEnqueue().GetItems()
+	inTxn := func(op *boardpb.TxnOp) bool { return mayPost(op.GetSet()) }
+	if len(items) == 0 && !mayPost(cmd.GetSet()) && !slices.ContainsFunc(cmd.GetTxn().GetOps(), inTxn) {
 		return nil, end
 	}
 	t, tracer := TraceFrom(ctx), c.cfg.Tracer

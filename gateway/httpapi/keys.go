@@ -26,7 +26,7 @@ func keyRoutes() group {
 		{method: "GET", path: onBoard + "/keys/{key...}", id: "getKey", summary: "Read a key",
 			handler: handle(getKey), answer: "...KeyVersion count?:int lease?:Lease mode? outcome? ...InputNotes", cached: true},
 		{method: "PUT", path: onBoard + "/keys/{key...}", id: "setKey", summary: "Create a key, or replace the version that you name",
-			handler: handle(setKey), answer: "Result"},
+			handler: handle(setKey), answer: "Result", posts: true},
 		{method: "DELETE", path: onBoard + "/keys/{key...}", id: "deleteKey", summary: "Delete a key",
 			handler: handle(deleteKey), answer: "Result"},
 		{method: "POST", path: onBoard + "/append/{key...}", id: "appendItem", summary: "Add an item to an append key",
@@ -34,7 +34,7 @@ func keyRoutes() group {
 		{method: "GET", path: onBoard + "/history/{key...}", id: "getHistory", summary: "Read the versions of a key, newest first",
 			handler: handle(getHistory), answer: "rev:int versions:[KeyVersion] has_more:bool oldest_version:int"},
 		{method: "POST", path: onBoard + "/txn", id: "runTxn", summary: "Apply several operations, all or none",
-			handler: handle(runTxn), answer: "...Result results:[TxnResult]"},
+			handler: handle(runTxn), answer: "...Result results:[TxnResult]", posts: true},
 		{method: "POST", path: onBoard + "/report-conflict/{key...}", id: "reportConflict", summary: "Tell the orchestrator that you gave up on a contended key",
 			handler: handle(reportConflict), answer: "Result"},
 	}, shapes: shapes{

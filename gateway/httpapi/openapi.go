@@ -143,7 +143,7 @@ func (r *route) parameters() []object {
 	if slices.Contains([]string{"postItems", "getQueue", "listResults", "getResult", "setKey", "appendItem", "runTxn"}, r.id) {
 		list = append(list, reference("parameters", headerJob))
 	}
-	if r.id == "postItems" || r.id == "runTool" {
+	if r.posts {
 		list = append(list, reference("parameters", headerTraceParent), reference("parameters", headerTraceState))
 	}
 	add := func(in string, fields []field) {

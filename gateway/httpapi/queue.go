@@ -24,7 +24,7 @@ func queueRoutes() group {
 		" standing? moot?:bool incomplete?:bool repeated_step? result_warnings?:[string]"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
-			handler: handle(postAndAwait), answer: "...AwaitedResult ...Result rows:int posted:int existing:int different:int restored?:int keys?:[string]"},
+			handler: handle(postAndAwait), posts: true, answer: "...AwaitedResult ...Result rows:int posted:int existing:int different:int restored?:int keys?:[string]"},
 		{method: "POST", path: onBoard + "/items/release", id: "releaseItems", summary: "Take items from their holders",
 			handler: handle(releaseItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the items of a status back into the queue; without a status, end delays",
@@ -107,7 +107,6 @@ type itemsToPost struct {
 }
 
 func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
-	q.adoptTrace()
 	single := !reflect.ValueOf(in.newItem).IsZero()
 	if in.To != nil && in.Value == nil && len(in.Items) == 0 {
 		return nil, badRequest("value", `send {"to":…,"value":…}`, "the item has no value")

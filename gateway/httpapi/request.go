@@ -122,6 +122,9 @@ func (q *request) prepare() error {
 		q.ctx = client.InJob(q.ctx, job)
 		q.r = q.r.WithContext(q.ctx)
 	}
+	if q.endpoint.posts {
+		q.adoptTrace()
+	}
 	if name := q.pathValue("board"); name != "" {
 		incarnation, err := q.singleHeader(headerIncarnation)
 		if err = errors.Join(err, checkText("board", name)); err != nil {

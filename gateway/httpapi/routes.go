@@ -52,6 +52,7 @@ type route struct {
 	media    []string // further content types of a 200, which the handler writes itself
 	cached   bool     // it may answer 304
 	public   bool     // it needs no credential
+	posts    bool     // it can post items, and so takes a trace context
 }
 
 // A handler is a route's function together with the description of its input.

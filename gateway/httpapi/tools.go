@@ -16,7 +16,7 @@ func toolRoutes() group {
 		{method: "GET", path: onBoard + "/tools", id: "listTools", summary: "List the tools that the board offers to a model",
 			handler: handle(t.list), answer: "tools:[Tool]"},
 		{method: "POST", path: onBoard + "/tools/{name}", id: "runTool", summary: "Run a tool call that a model made",
-			handler: handle(t.run), answer: "Observation"},
+			handler: handle(t.run), answer: "Observation", posts: true},
 	}, shapes: shapes{"Tool": "name description input_schema:{any}"}}
 }
 
@@ -51,7 +51,6 @@ type runToolInput struct {
 }
 
 func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
-	q.adoptTrace()
 	if err := toolset.CheckSize(in.Input); err != nil {
 		return nil, err
 	}

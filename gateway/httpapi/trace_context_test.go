@@ -25,6 +25,24 @@ func TestAGrantHasTheTraceContextOfThePost(t *testing.T) {
 	})
 }
 
+func TestEveryRouteThatPostsItemsTakesTheTraceContext(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		for key, request := range map[string][2]string{
+			"claims/set":       {"PUT /keys/claims/set?if_version=0", `1`},
+			"claims/overwrite": {"PUT /keys/claims/overwrite?if_version=*", `1`},
+			"claims/txn":       {"POST /txn", `{"ops":[{"append":{"key":"findings/a","value":1}},{"set":{"key":"claims/txn","value":1}}]}`},
+			"claims/list":      {"POST /items", `{"items":[{"key":"claims/first","value":1},{"key":"claims/list","value":1}]}`},
+		} {
+			c.call(200, request[0], request[1], tracedPost)
+			c.call(200, "POST /claims", `{"key":"`+key+`"}`).want(`{"traceparent":"` + tracecontext.ParentExample + `"}`)
+		}
+		const malformed = "traceparent: 4bf92f35"
+		c.call(400, "PUT /keys/claims/bad?if_version=0", `1`, malformed)
+		c.call(200, "PUT /keys/draft?if_version=0", `1`, malformed) // it posts nothing
+	})
+}
+
 func TestAMalformedTraceContextIsRefusedWithAnExample(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {

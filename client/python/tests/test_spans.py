@@ -158,6 +158,18 @@ board.work_batch("claims/**", job, size=8, until_empty=True)
 
 
 @needs_opentelemetry
+def test_a_write_that_posts_an_item_carries_the_current_span(spans_of):
+    spans = spans_of("""
+with span("request"):
+    board.set("claims/set", 1)
+    board.txn([{"set": {"key": "claims/txn", "value": 1}}])
+board.set("draft", 1)
+board.work("claims/*", lambda lease: 1, until_empty=True)
+""")
+    assert paths(spans) == ["request", "request > run claims/*", "request > run claims/*"]
+
+
+@needs_opentelemetry
 def test_a_run_continues_the_trace_of_another_program(spans_of, post_with_context):
     post_with_context("claims/a")
     (span,) = spans_of('board.work("claims/*", lambda lease: 1, until_empty=True)')

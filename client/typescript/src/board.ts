@@ -159,7 +159,8 @@ export class Board {
     const waits = path === "wait" || options.query?.after_rev !== undefined;
     const waitMs = Number(options.query?.wait_ms ?? (options.body as api.Answer)?.wait_ms ?? (waits ? LONGEST_WAIT_MS : 0));
     const namesTrace = Object.keys(options.headers ?? {}).some((name) => name.toLowerCase() === "traceparent");
-    const headers = { ...(path === "items" && !namesTrace ? this.#trace() : undefined), ...options.headers };
+    const mayPost = path === "items" || path === "txn" || (method.toUpperCase() === "PUT" && path.startsWith("keys/"));
+    const headers = { ...(mayPost && !namesTrace ? this.#trace() : undefined), ...options.headers };
     const call = { ...options, headers, waitMs, isAnyRoute: true };
     return this.#send<T>(method.toUpperCase(), path, call).catch((error) => rethrowWithMethod(error, path));
   }
@@ -316,7 +317,8 @@ export class Board {
     const query = { summary, source, cite, lease, ...more };
     const body = Buffer.from(encode(value));
     refuseLostGetters(path.slice(path.indexOf("/") + 1), value);
-    const call = { body, query, signal, idempotencyKey };
+    const mayPost = more?.if_version === 0 || more?.if_version === "*"; // A new key of a queue is an item.
+    const call = { body, query, signal, idempotencyKey, headers: mayPost ? this.#trace() : undefined };
     const written = await this.#send<api.Written & { warning?: string }>(method, path, call).catch(rethrowWithOptions);
     if (written.warning) this.#session.warn(written.warning);
     return written;

@@ -49,6 +49,17 @@ async function tracesOn(board: Board): Promise<Record<string, { traceparent?: st
 }
 
 describe("traces", { concurrency: true, timeout: 120_000 }, () => {
+  test("a write that posts an item carries the current span", async () => {
+    const { board } = await freshBoard(node);
+    const traceId = await inSpan("request", async () => {
+      await board.set("claims/set", 1);
+      await board.request("PUT", "keys/claims/put", { query: { if_version: 0 }, body: 1 });
+      await board.request("POST", "txn", { body: { ops: [{ set: { key: "claims/txn", value: 1 } }] } });
+    });
+    const ids = Object.values(await tracesOn(board)).map(({ traceparent }) => traceparent?.split("-")[1]);
+    assert.deepEqual(ids, [traceId, traceId, traceId]);
+  });
+
   test("a run is one trace, and a parent that runs again posts its children once", async () => {
     const { board } = await freshBoard(node);
     const traceId = await inSpan("request", () => board.post("claims/parent", "a secret input"));

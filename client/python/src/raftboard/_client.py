@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import AsyncIterator, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from typing import Self
 
@@ -17,7 +17,7 @@ from ._records import Object, Result
 from ._request import Request
 from ._scope import session_for
 from ._session import Session
-from ._spans import NO_CONTEXT, inherited_context, traced_post
+from ._spans import NO_CONTEXT, inherited_context, is_tracing, traced_post
 from ._transfer import Progress, Transfer, references
 
 
@@ -131,6 +131,10 @@ class Client(Guiding):
             return traced_post(name, self._job.hold.trace, NO_CONTEXT)
         hold = current_hold(self._config.board, self._session.incarnation)
         return traced_post(name, NO_CONTEXT, hold.trace if hold else inherited_context())
+
+    def _tracing_write(self) -> AbstractContextManager[None]:
+        """A write that creates a key of a queue posts an item. Most writes do not, so none begins a trace."""
+        return self._tracing_post("") if is_tracing() else nullcontext()
 
     async def _write(self, request: Request, hint: str = "") -> Result:
         return self._checked(await self._send(request), hint)

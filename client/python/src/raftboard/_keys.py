@@ -113,7 +113,8 @@ class KeyCalls(Client):
             if_version=if_version, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim
         )
         request = Request("PUT", f"keys/{key}", encode(value), query, key=idempotency_key or None)
-        return await self._write_value(request, attach, hidden, progress)
+        with self._tracing_write():
+            return await self._write_value(request, attach, hidden, progress)
 
     async def append(
         self,
@@ -209,7 +210,8 @@ class KeyCalls(Client):
         """
         body = encode({"guards": guards, "ops": ops})
         request = Request("POST", "txn", body, {"lease": lease}, key=idempotency_key or None)
-        answer = await self._run_for_job(send_txn(self._session, request, ops))
+        with self._tracing_write():
+            answer = await self._run_for_job(send_txn(self._session, request, ops))
         for written in answer.get("results", ()):
             if warning := written.get("warning"):
                 log.warning("%s", warning)

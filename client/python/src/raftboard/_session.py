@@ -58,7 +58,7 @@ QUIET_TIME = 10.0  # A call that reaches no node for longer says so while it goe
 OLDEST_NODE = "0.6.0"
 
 _ROUTE_OF_SUPPORTED_NODES = "/v1/cluster/id"  # It came with OLDEST_NODE.
-_ROUTES_THAT_POST = ("items", "tools/bb_post")
+_ROUTES_THAT_POST = ("items", "txn", "tools/bb_post")
 # A node gives these answers without looking up the idempotency key, so an earlier try may have run.
 _HIDES_EARLIER_TRIES = ("unauthenticated", "reset", "internal")
 # After these answers, another node may do better.
@@ -329,7 +329,7 @@ class Call:
             "Raftboard-Job": check_header("RAFTBOARD_KEY", job),
             "Raftboard-Lean-Grants": "true" if self.kind == "claim" else "",
         }
-        if request.path in _ROUTES_THAT_POST:
+        if request.path in _ROUTES_THAT_POST or (request.method == "PUT" and writes_key):
             trace = context_of_post.get()
             self.headers |= {"traceparent": trace.parent, "tracestate": check_header("tracestate", trace.state)}
         if request.piece and request.method == "GET":

@@ -155,11 +155,13 @@ def traced_post(name: str, job: TraceContext, around: TraceContext) -> Iterator[
     """Make the posts of the block carry a context, so that all runs of their items are in one trace.
 
     `job` is the context of the job that the post is made for. `around` serves if the caller has no span.
+    If there is no context, a post with a `name` begins a trace.
     """
     context = _current_within(job)
     if not context.parent:
         context = around
-    span = Span(f"post {name}", "PRODUCER", NO_CONTEXT, {}) if not context.parent and is_tracing() else None
+    begins_trace = bool(name) and not context.parent and is_tracing()
+    span = Span(f"post {name}", "PRODUCER", NO_CONTEXT, {}) if begins_trace else None
     token = context_of_post.set(span.context if span else context)
     try:
         with span.around() if span else _NO_SPAN:
