@@ -25,7 +25,7 @@ func TestTheReadsThatExplainAQueueStayWithinATokensKeys(t *testing.T) {
 		one := []byte("1")
 		_, err := ann.PostAll(ctx, []*boardpb.Item{{Key: "claims/a1", Value: one}, {Key: "claims/a2", Value: one}, {Key: "claims/secret", Value: one},
 			{Key: "claims/a3", Value: one, Needs: []string{"claims/a1", "claims/secret"}, After: []string{"claims/s*"}},
-			{Key: "claims/later", Value: one, Needs: []string{"claims/a3"}}}, client.PostAllOptions{})
+			{Key: "claims/later", Value: one, Needs: []string{"claims/a3"}}, {Key: "claims/later2", Value: one, Needs: []string{"claims/a3"}}}, client.PostAllOptions{})
 		wantError(t, "post", err, nil)
 		loop, err := ann.OpenLoop(ctx, client.LoopOptions{})
 		wantError(t, "loop", err, nil)
@@ -55,6 +55,10 @@ func TestTheReadsThatExplainAQueueStayWithinATokensKeys(t *testing.T) {
 		graph, _, err := bob.Graph(ctx, &wirepb.GraphQuery{Key: "claims/a3"}, now)
 		if n := graph.GetNodes(); len(n) != 2 || len(graph.Edges) != 1 || n[1].Key != "claims/a1" || n[0].MorePrerequisites != 2 || n[0].MoreDependents != 1 {
 			t.Error(graph, err)
+		}
+		why, _, err := bob.Why(ctx, "claims/a3", now)
+		if !strings.Contains(why.String(), "unfinished items beyond your keys need it") || strings.Contains(why.String(), "2 in all") {
+			t.Error(why, err)
 		}
 
 		wantReaders := func(ref string, want int) {

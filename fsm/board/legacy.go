@@ -20,6 +20,9 @@ type leveled interface{ AtLevel(level uint32) bool }
 // removedItemsTakeLateWork tells whether an attempt at a deleted or purged item may store partial work once its key is in use again.
 func removedItemsTakeLateWork(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 
+// refusalsNameAnyDependent tells whether a limited credential that deletes a needed item is told which items need it.
+func refusalsNameAnyDependent(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
+
 // hashesLackSubject tells whether a remembered result has only a hash of its command's body, which is never cleared.
 func hashesLackSubject(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 

@@ -69,18 +69,24 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 // its result nor wait for it.
 func checkNotNeeded(x *state.Txn, key string) *boardpb.Result {
 	l := x.Lease(key)
-	// The job of another item, the parent, may need this one, as a child or for a wait. Got counts the items that need it.
-	if parent := x.KeptFor(key); parent != "" {
-		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: key, Field: fieldNeeded, Got: uint64(l.GetDependents()) + 1, Missing: []string{parent}}
-	}
-	if l.GetDependents() == 0 {
+	parent := x.KeptFor(key) // the job of another item may need this one, as a child or for a wait
+	if parent == "" && l.GetDependents() == 0 {
 		return nil
 	}
-	r := &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: key, Field: fieldNeeded, Got: uint64(l.Dependents)}
-	x.Dependents(l, func(dependent *boardpb.Lease) bool {
-		r.Missing = append(r.Missing, dependent.Key)
-		return len(r.Missing) < namedInText
-	})
+	// Got counts the items that need it, and Missing names some.
+	r := &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: key, Field: fieldNeeded}
+	switch isLimited := state.ScopeOf(x.Cluster(), x.Command().GetActor()) != nil; {
+	// They may lie beyond the caller's keys, and are too many to sort out while a log entry is applied.
+	case isLimited && !refusalsNameAnyDependent(x):
+	case parent != "":
+		r.Got, r.Missing = uint64(l.GetDependents())+1, []string{parent}
+	default:
+		r.Got = uint64(l.Dependents)
+		x.Dependents(l, func(dependent *boardpb.Lease) bool {
+			r.Missing = append(r.Missing, dependent.Key)
+			return len(r.Missing) < namedInText
+		})
+	}
 	return r
 }
 

@@ -428,6 +428,8 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 	case r.Field == fieldNeeded && r.Code == boardpb.Code_CODE_TOO_LARGE:
 		return fmt.Sprintf("%d unfinished items need %s already, which is the limit", r.Got, r.Key),
 			"post the rest when some of them are done, or let the rest need an item in between"
+	case r.Field == fieldNeeded && r.Code == boardpb.Code_CODE_WRONG_STATE && r.Got == 0:
+		return r.Key + " cannot be deleted while unfinished items need it", "finish or delete those items first; {why $key} names those within your keys"
 	case r.Field == fieldNeeded && r.Code == boardpb.Code_CODE_WRONG_STATE:
 		return fmt.Sprintf("%s cannot be deleted while unfinished items need it: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"finish or delete those items first"

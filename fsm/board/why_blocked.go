@@ -224,9 +224,13 @@ func whyWaitedFor(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		return len(keys) <= whyWaiting
 	}
 	b.Dependents(l, collect)
-	if l.Dependents > 0 {
-		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("unfinished items that need it: %d (%s)", l.Dependents,
-			SomeOf(keys[:min(len(keys), whyWaiting)], uint64(l.Dependents)))})
+	reached, hasOthers := b.DependentsInScope(l)
+	if reached > 0 {
+		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("unfinished items that need it: %d (%s)", reached,
+			SomeOf(keys[:min(len(keys), whyWaiting)], uint64(reached)))})
+	}
+	if hasOthers {
+		rows = append(rows, WhyRow{What: "needed", About: "unfinished items beyond your keys need it"})
 	}
 	keys = nil
 	if l.Pending() {

@@ -159,14 +159,18 @@ func (g *graphWalk) addPattern(n *Node, p state.Pattern) {
 }
 
 // addDependents adds the items that wait for n, and counts in n.MoreDependents those that it leaves out. That count starts at the
-// number of items that have n in their "needs", which the lease stores, and falls with each one that is shown. The lease has no
+// number of items that have n in their "needs", within the reader's scope, and falls with each one that is shown. The lease has no
 // such number for the items whose "after" covers n (its followers), so each follower that is left out raises the count.
 func (g *graphWalk) addDependents(n *Node) {
 	link := func(l *boardpb.Lease, after bool) bool {
 		g.read++
 		return g.link(Edge{From: n.Key, To: l.Key, After: after}, &Node{Key: l.Key, Level: n.Level + 1, Status: l.Status(), lease: l})
 	}
-	n.MoreDependents = uint64(n.lease.Dependents)
+	reached, hasOthers := g.b.DependentsInScope(n.lease)
+	n.MoreDependents = uint64(reached)
+	if hasOthers { // the reader may not know how many
+		n.MoreDependents++
+	}
 	needers := 0
 	g.b.Dependents(n.lease, func(l *boardpb.Lease) bool {
 		if link(l, false) {

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -23,13 +24,15 @@ import (
 )
 
 // The model runs the job of jobs/a/1 on two boards. On the busy one, its worker also serves other groups, under the same name and
-// partly in the same loop. On the quiet one, nothing exists outside the job's scope. The job sends every operation and query that
-// the protocol has, with random fields.
+// partly in the same loop. On the quiet one, nothing exists outside the job's scope but the group c, whose texts differ, and whose
+// records a trigger copies into the job's group. The job sends every operation and query that the protocol has, with random fields,
+// and watches. Its searches use an index on the busy board, and scan the quiet one.
 
 // twin is one of the two boards.
 type twin struct {
 	*testing.T
 	machine *fsm.FSM
+	indexed *searchRig // nil if searches scan
 }
 
 type jobModel struct {
@@ -74,7 +77,14 @@ func (w twin) read(actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.Re
 		answer.Failure = MayRead(view, actor, request)
 	}
 	if answer.Failure == nil {
-		answer.Failure = Answer(w.Context(), view.Board(request.Board).For(actor), actor, request, answer)
+		read := func(ctx context.Context, view *state.View) {
+			answer.Failure = Answer(ctx, view.Board(request.Board).For(actor), actor, request, answer)
+		}
+		if w.indexed == nil || !Ranks(request) {
+			read(w.Context(), view)
+		} else {
+			w.indexed.whenReady(actor, request, read)
+		}
 	}
 	return proto.CloneOf(answer)
 }
@@ -101,7 +111,9 @@ func (m *jobModel) onBoth(format string, args ...any) (r *boardpb.Result) {
 }
 
 func newJobModel(t *testing.T, seed uint64, worked map[string]int) *jobModel {
-	m := &jobModel{T: t, rand: rand.New(rand.NewPCG(seed, 1)), busy: twin{t, fsm.New(fsm.Options{})}, quiet: twin{t, fsm.New(fsm.Options{})}, worked: worked}
+	m := &jobModel{T: t, rand: rand.New(rand.NewPCG(seed, 1)), worked: worked,
+		busy: twin{t, fsm.New(fsm.Options{}), nil}, quiet: twin{t, fsm.New(fsm.Options{}), nil}}
+	m.busy.indexed = newSearchRig(t, m.busy.machine, "b")
 	const on = modelWorker + `board: "b" `
 	m.onBoth(`actor {principal: "system"} level {level: %d}`, boardpb.MaxLevel)
 	m.onBoth(modelWorker + `board_create {name: "b" settings {namespaces {pattern: "jobs/**" mode: MODE_LEASED}
@@ -111,6 +123,9 @@ func newJobModel(t *testing.T, seed uint64, worked map[string]int) *jobModel {
 	m.onBoth(on + `queue_set {pattern: "jobs/*/**" each: true max_running: 5 budgets {name: "usd" limit: 5} per_job {name: "usd" value: 0.5}}`)
 	m.onBoth(on + `enqueue {items {key: "jobs/a/1" value: "\"red\""} items {key: "jobs/a/2" value: "2"} items {key: "jobs/a/3" value: "3"}}`)
 	m.onBoth(on + `append {key: "findings/a/x" value: "\"red fox\""}`)
+	if seed%2 == 1 { // a board without triggers takes other paths
+		m.addTriggers()
+	}
 	for _, key := range []string{modelItem, "jobs/a/2"} { // the same loop holds another item of the group
 		m.onBoth(on+`loop: %q claim {key: %q duration_ms: 600000}`, m.loop, key)
 	}
@@ -149,12 +164,32 @@ func (m *jobModel) workOutside() {
 		fmt.Sprintf(`file_create {path: "/shared_memory/%s" text: %q}`, group, m.words()),
 		`claim_next {pattern: "jobs/none/*" wait_ms: 60000}`,
 		`lock_paths {paths: "src"}`)
+	m.onBusy(op)
+}
+
+func (m *jobModel) onBusy(op string) {
 	m.now++
 	r := m.busy.apply(m.now, m.parse(modelWorker+`board: "b" loop: %q idempotency_key: %q %s`, pick(m, m.loop, m.other), m.idempotencyKey(), op))
 	if name, _, _ := strings.Cut(op, " "); r.Outcome == boardpb.Outcome_OUTCOME_OK {
 		m.worked["outside "+name]++
 	}
 	m.quiet.apply(m.now, m.parse(`actor {principal: "system"} tick {}`))
+	m.evenRevs()
+}
+
+// evenRevs lets the board with the lower rev catch up, because a trigger names its items after the rev.
+func (m *jobModel) evenRevs() {
+	rev := func(w twin) uint64 { return w.machine.View().Board("b").Rev() }
+	for rev(m.quiet) != rev(m.busy) {
+		behind := m.quiet
+		if rev(m.busy) < rev(m.quiet) { // the note of a refusal takes a rev, and the busy board drops some of those
+			behind = m.busy
+		}
+		r := behind.apply(m.now, m.parse(modelWorker+`board: "b" queue_set {pattern: "jobs/none/*" max_running: %d}`, rev(behind)))
+		if r.Outcome != boardpb.Outcome_OUTCOME_OK {
+			m.Fatal(r)
+		}
+	}
 }
 
 func (m *jobModel) idempotencyKey() string {
@@ -165,7 +200,7 @@ func (m *jobModel) key() string {
 	if m.rand.IntN(4) == 0 {
 		return pick(m, "jobs/b/1", "jobs/a-b/2", "findings/b/x", "findings/a-b/x", "notes/n/b", "lock:src", "msg:1", "/shared_memory/b")
 	}
-	return pick(m, modelItem, modelItem, modelItem, modelItem, "jobs/a/2", "jobs/a/3", "jobs/a/4", "findings/a/x", "notes/n/a")
+	return pick(m, modelItem, modelItem, modelItem, modelItem, "jobs/a/2", "jobs/a/3", "jobs/a/4", "findings/a/x", "notes/n/a", m.triggeredItem())
 }
 
 func (m *jobModel) text(field string) string {
@@ -327,10 +362,14 @@ func (m *jobModel) listOutside() (records []string) {
 			if isJobs = scope.Covers(v.Pattern); arm.Name() != "group_rule" {
 				record = &boardpb.QueueRule{Pattern: v.Pattern, Paused: v.Paused, MaxRunning: v.MaxRunning}
 			}
+		case *boardpb.Trigger: // it counts the items that the job's writes have set off
+			record = &boardpb.Trigger{Name: v.Name, On: v.On, Post: v.Post, Event: v.Event, MaxDepth: v.MaxDepth}
+		case *boardpb.FollowUp: // of a change of many items, which delays all claims for a moment
+			isJobs = v.GetCommand().GetActor().GetJob() != nil
 		case *boardpb.GroupTurn:
 			isJobs = strings.HasSuffix(v.Id, " a")
 		case *boardpb.Event: // a refusal is noted under the job's name
-			isJobs = v.Key == "" || scope.Reaches(v.Key)
+			isJobs = v.Key == "" || scope.Reaches(v.Key) || strings.HasPrefix(v.Key, "kv:") && !scope.HidesName(v.Key)
 		case interface{ GetKey() string }:
 			isJobs = scope.Reaches(v.GetKey())
 		default:
@@ -372,6 +411,7 @@ func (m *jobModel) command() {
 		r.Version, quiet.Version = 0, 0
 	}
 	m.wantSame(c, r, quiet)
+	defer m.evenRevs()
 	if after := m.outside(); !slices.Equal(before, after) {
 		m.Fatalf("%v changed what is beyond the job's scope:\n%s", c, cmp.Diff(before, after))
 	}
@@ -398,6 +438,39 @@ func (m *jobModel) query() {
 	if answer.Failure == nil {
 		m.worked[name]++
 	}
+	if strings.Contains(answer.String(), `withheld\":true`) {
+		m.worked["withheld read"]++
+	}
+}
+
+// beNeededOutside lets items of another group wait for those of the job. Reads must not show that. A command may have to spare what
+// they need, so the boards part with the first one, and its answer must then only not name them.
+func (m *jobModel) beNeededOutside() {
+	for i, wait := range []string{`needs: "jobs/a/1"`, `needs: "jobs/a/3"`, `needs: "jobs/a/3"`, `needs: "jobs/a/4"`, `after: "jobs/a/3"`, `after: "jobs/a/*"`} {
+		m.onBusy(fmt.Sprintf(`enqueue {items {key: "jobs/b/waiter%d" value: "1" %s}}`, i, wait))
+	}
+	for range 400 {
+		m.query()
+	}
+	m.watch()
+	commands := []*boardpb.Command{m.parse(`delete {key: "jobs/a/1" generation: 1}`)}
+	for range 200 {
+		c := new(boardpb.Command)
+		if m.fillArm(c.ProtoReflect(), "op"); c.GetLead() == nil {
+			commands = append(commands, c)
+		}
+	}
+	for _, c := range commands {
+		c.Board, c.Actor, c.Loop = "b", m.job, m.loop
+		m.now++
+		r := m.busy.apply(m.now, c)
+		if strings.Contains(r.String(), "waiter") {
+			m.Fatalf("the answer to %v names another group's item: %v", c, r)
+		}
+		if r.Field == "needed" {
+			m.worked["needed outside"]++
+		}
+	}
 }
 
 // wantNothingLeft checks that the board keeps neither the credential of an ended job, nor the answers that only its clients could ask for.
@@ -416,7 +489,7 @@ func TestAJobsCredentialReadsAndChangesNothingOutsideItsScope(t *testing.T) {
 
 func walkJobModel(t *testing.T) {
 	worked := map[string]int{}
-	want := strings.Fields(allowedForJobs)
+	want := append(strings.Fields(allowedForJobs), "watch", "search by index", "withheld event", "withheld read", "needed outside")
 	isMissing := func(name string) bool { return worked[name] == 0 }
 	// A new field of the protocol changes the walk, so it goes on until everything has succeeded once.
 	for seed := uint64(0); seed < 30 || seed < 300 && slices.ContainsFunc(want, isMissing); seed++ {
@@ -424,15 +497,25 @@ func walkJobModel(t *testing.T) {
 		for range 30 {
 			m.workOutside()
 		}
-		for step := 0; step < 200 && m.runs(); step++ {
+		steps := 200
+		if seed%3 == 2 {
+			steps = 20 // so that the job is likely to be running still
+		}
+		for step := 0; step < steps && m.runs(); step++ {
 			if step%10 == 0 {
 				for range 8 {
 					m.workOutside()
 				}
+				m.workInGroupC()
+				m.watch()
 			}
 			m.command()
 			m.query()
 			m.query()
+		}
+		if seed%3 == 2 && m.runs() {
+			m.beNeededOutside()
+			continue
 		}
 		if m.runs() {
 			m.onBoth(modelWorker+`board: "b" loop: %q %s`, m.loop, pick(m, `release {key: "jobs/a/1" generation: 1}`, `force_release {key: "jobs/a/1"}`,
@@ -448,7 +531,10 @@ func walkJobModel(t *testing.T) {
 		for range 10 {
 			m.command()
 			m.query()
+			m.watch()
 		}
+		_, searches := m.busy.indexed.indexes.Usage()
+		worked["search by index"] += int(searches[byIndex])
 	}
 	for name := range worked {
 		if !slices.Contains(want, name) && !strings.HasPrefix(name, "outside ") {

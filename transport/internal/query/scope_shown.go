@@ -36,9 +36,13 @@ func describe(b *state.Board, actor *boardpb.Actor) *wirepb.DescribeAnswer {
 }
 
 // shownLease leaves out which item of another scope will make a trigger post what this item waits for, or has made it outdated.
-// l may be nil.
+// It counts only the dependents within the scope. l may be nil.
 func shownLease(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
 	l = board.WithinScope(b, l)
+	if reached, _ := b.DependentsInScope(l); reached != l.GetDependents() {
+		l = proto.CloneOf(l)
+		l.Dependents = reached
+	}
 	if feeder := l.GetLineage().GetFeeder(); feeder != "" && !b.Scope().Covers(feeder) {
 		l = proto.CloneOf(l)
 		l.Lineage.Feeder = ""
