@@ -54,7 +54,7 @@ type Lease struct {
 
 	outbox atomic.Pointer[outbox] // nil until the job emits
 
-	access atomic.Pointer[jobAccess] // nil until a scoped job asks for its credential
+	access atomic.Pointer[jobAccess] // nil until a scoped job needs it
 
 	stepsInPlay atomic.Int64             // the steps that run now, and those that were skipped
 	budgeted    atomic.Pointer[[]string] // the counts that have a budget, once the board was asked
@@ -103,7 +103,12 @@ func (l *Lease) Key() string { return l.id.key }
 func (l *Lease) Generation() uint64 { return l.id.generation }
 
 // Value is the item as it was when the lease was granted; nil if it was not posted.
-func (l *Lease) Value() []byte { return l.value }
+func (l *Lease) Value() []byte {
+	if withheld := l.withheldInput(); withheld != nil && l.claimed.GetPostedVersion() == 0 {
+		return withheld.value
+	}
+	return l.value
+}
 
 // Version is the version of Value.
 func (l *Lease) Version() uint64 { return l.version }

@@ -15,6 +15,9 @@ import (
 // json.Unmarshal. It is the same as Value, unless a checkpoint or an earlier result has replaced the item's value. Input then reads
 // the posted version from the key's history. If a board of an early release has dropped that version, Input returns ErrCompacted.
 func (l *Lease) Input(ctx context.Context) ([]byte, error) {
+	if withheld := l.withheldInput(); withheld != nil {
+		return withheld.value, nil
+	}
 	return l.loop.b.InputOf(ctx, l.claimed)
 }
 

@@ -64,6 +64,9 @@ func (w *worker) callOne(ctx context.Context, lease *Lease) (Done, error) {
 	if done, found, err := w.keptResult(ctx, lease); found {
 		return done, err
 	}
+	if err := lease.withholdInput(ctx); err != nil {
+		return Done{}, err
+	}
 	defer steps.EnterJob(ctx)()
 	return w.fn(withViewer(ctx, lease), lease)
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -22,12 +23,46 @@ import (
 
 // jobAccess is the credential of one attempt, and the board that uses it.
 type jobAccess struct {
+	scope    atomic.Pointer[jobScope]      // set by Lease.Confine; a worker's jobs have that of its options
+	withheld atomic.Pointer[withheldInput] // set before the job begins
+
 	asking turn
 	token  string               // guarded by asking
 	loop   atomic.Pointer[Loop] // the lease's loop, attached through the job's board; set by who has the turn
 }
 
-func (l *Lease) isScoped() bool { return l.loop.worker != nil && l.loop.worker.opts.Scope != nil }
+// jobScope is the pattern that gives a job its group, and the further keys that the job reaches.
+type jobScope struct {
+	pattern string
+	more    []string
+}
+
+func (l *Lease) scope() (_ jobScope, isScoped bool) {
+	if w := l.loop.worker; w != nil {
+		return jobScope{w.opts.Pattern, w.opts.Scope}, w.opts.Scope != nil
+	}
+	if access := l.access.Load(); access != nil && access.scope.Load() != nil {
+		return *access.scope.Load(), true
+	}
+	return jobScope{}, false
+}
+
+func (l *Lease) isScoped() bool {
+	_, isScoped := l.scope()
+	return isScoped
+}
+
+// Confine does for a lease that you have claimed yourself what [WorkOptions].Scope does for a worker's. Call it once, before
+// [Lease.Input], [Lease.Download] and [Lease.Board]. [Lease.Credential] explains the arguments.
+func (l *Lease) Confine(ctx context.Context, pattern string, scope ...string) error {
+	if l.loop.worker != nil || !l.jobAccess().scope.CompareAndSwap(nil, &jobScope{pattern, slices.Clone(scope)}) {
+		return refuseScope("the lease is a worker's, or has a scope already", "give a worker WorkOptions.Scope, and confine any other lease once")
+	}
+	if _, err := l.Token(ctx); err != nil {
+		return err
+	}
+	return l.withholdInput(ctx)
+}
 
 func (l *Lease) jobAccess() *jobAccess {
 	if l.access.Load() == nil {
@@ -61,12 +96,13 @@ func (l *Lease) Board(ctx context.Context) (*Board, error) {
 	return access.loop.Load().b, nil
 }
 
-// Token returns the token of [Lease.Board], for an MCP client or another process of the job. It needs [WorkOptions].Scope.
+// Token returns the token of [Lease.Board], for an MCP client or another process of the job. It needs a scope.
 func (l *Lease) Token(ctx context.Context) (string, error) {
-	if !l.isScoped() {
+	scope, isScoped := l.scope()
+	if !isScoped {
 		return "", refuseScope("only the job of a worker with a scope has a token of its own", "set WorkOptions.Scope")
 	}
-	access, w := l.jobAccess(), l.loop.worker
+	access := l.jobAccess()
 	select {
 	case access.asking <- struct{}{}:
 		defer access.asking.give()
@@ -76,8 +112,8 @@ func (l *Lease) Token(ctx context.Context) (string, error) {
 	if access.token != "" {
 		return access.token, nil
 	}
-	err := w.outlastOutage(ctx, func(ctx context.Context) error {
-		made, err := l.Credential(ctx, w.opts.Pattern, w.opts.Scope...)
+	err := l.outlastOutage(ctx, func(ctx context.Context) error {
+		made, err := l.Credential(ctx, scope.pattern, scope.more...)
 		access.token = made.Token
 		return err
 	})
@@ -90,8 +126,8 @@ func (l *Lease) Token(ctx context.Context) (string, error) {
 
 // keysOfJob returns the patterns that the credential of a scoped job reaches.
 func (l *Lease) keysOfJob() []string {
-	opts := &l.loop.worker.opts
-	return (&boardpb.ScopeLease{Key: l.Key(), Pattern: opts.Pattern, Scope: opts.Scope}).Keys()
+	scope, _ := l.scope()
+	return (&boardpb.ScopeLease{Key: l.Key(), Pattern: scope.pattern, Scope: scope.more}).Keys()
 }
 
 // patternsCover tells whether one of the patterns matches every key that wanted does.
@@ -120,18 +156,20 @@ func (l *Lease) checkWaitInScope(items []string) error {
 	return nil
 }
 
-// checkFilesInScope refuses the files of a prerequisite's result that is beyond the job's scope. The worker fetches files under its
-// own credential, so the board cannot withhold them.
+// checkFilesInScope refuses the files of a prerequisite's result, or of a trigger's cause, that is beyond the job's scope. The worker
+// fetches files under its own credential, so the board cannot withhold them.
 func (l *Lease) checkFilesInScope(row *wirepb.AttachmentsRow) error {
-	if !l.isScoped() || row.Prerequisite == "" {
+	if !l.isScoped() {
 		return nil
 	}
-	result, _, _ := strings.Cut(row.Ref, "@")
-	if patternsCover(l.keysOfJob(), result) {
+	source, _, _ := strings.Cut(row.Ref, "@")
+	if withheld := l.withheldInput(); withheld != nil && row.Prerequisite == "" {
+		source = withheld.cause
+	} else if patternsCover(l.keysOfJob(), source) {
 		return nil
 	}
-	refused := refuseFile(boardpb.Code_CODE_FORBIDDEN, "add "+result+" to the worker's scope, if the job may read it",
-		"%s needs the files of %s, which its scope does not reach", l.Key(), row.Prerequisite)
+	refused := refuseFile(boardpb.Code_CODE_FORBIDDEN, "add "+source+" to the worker's scope, if the job may read it",
+		"%s needs the files of %s, which its scope does not reach", l.Key(), cmp.Or(row.Prerequisite, source))
 	refused.Result.Field = "withheld"
 	return refused
 }
@@ -223,6 +261,14 @@ func (w *worker) beginScope() (end func(), _ error) {
 	}
 	w.b.c.jobs.workers.Add(1)
 	return func() { w.b.c.jobs.workers.Add(-1) }, nil
+}
+
+// outlastOutage is that of the lease's worker. Without a worker, it makes the call once.
+func (l *Lease) outlastOutage(ctx context.Context, call func(context.Context) error) error {
+	if w := l.loop.worker; w != nil {
+		return w.outlastOutage(ctx, call)
+	}
+	return call(ctx)
 }
 
 // outlastOutage repeats a call until ctx ends, as long as it fails for a reason that passes.

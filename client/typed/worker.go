@@ -84,6 +84,9 @@ func isOutage(err error) bool {
 func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
 	job := &Job[In]{Key: lease.Key(), Attempt: int(lease.Attempt()), Note: lease.Retried().GetNote(),
 		Warnings: marktext.InputWarnings(lease.InputNotes()), Lease: lease, outer: b}
+	if warning := lease.ScopeWarning(); warning != "" {
+		job.Warnings = append(job.Warnings, warning)
+	}
 	for _, need := range lease.Needs() {
 		job.Needs = append(job.Needs, need.Key)
 	}

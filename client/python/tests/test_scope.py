@@ -305,3 +305,27 @@ def test_a_wrong_scope_is_refused_before_the_first_claim(worker):
     with pytest.raises(TypeError, match=r"use board.work"):
         worker.work_batch(JOBS, print, size=2, scope=SCOPE)
     assert not worker.logs("claims/acme/run").attempts
+
+
+def test_a_triggers_copy_from_beyond_the_scope_is_withheld(owner, worker, tmp_path, caplog):
+    owner.add_trigger("check", on="findings/**", post="claims/acme/")
+    (tmp_path / "deal").write_text("the price")
+    for group in "acme", "rival":
+        owner.append(f"findings/{group}/plan", f"the plan of {group}")
+        owner.append(f"findings/{group}/file", "see the file", attach=[tmp_path / "deal"])
+    seen = {}
+
+    def job(lease):
+        assert "of rival" not in str(lease.json)
+        seen[lease.input["key"]] = lease.input.get("value"), lease.input.get("withheld")
+
+    with pytest.raises(raftboard.Stuck) as stuck:
+        worker.work(JOBS, job, scope=SCOPE, until_empty=True, max_attempts=1)
+    (parked,) = stuck.value.json["parked"]
+    assert "needs the files of findings/rival/file, which its scope" in parked["reason"]
+    assert seen == {
+        "findings/acme/plan": ("the plan of acme", None),
+        "findings/acme/file": ("see the file", None),
+        "findings/rival/plan": (None, True),
+    }
+    assert "findings/rival/plan lies beyond" in caplog.text

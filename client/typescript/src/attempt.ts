@@ -412,6 +412,12 @@ export class Attempt {
   async #prepare(): Promise<{ value: unknown }> {
     const { session, grant, job } = this.lease;
     if (grant.input_gone) throw new Permanent("the board no longer has the input: give it again with `raftboard edit`");
+    const mayBeCopy = grant.depth > 0; // Every item that a trigger has posted has a depth.
+    if (mayBeCopy && this.sessionOfJob instanceof JobSession) {
+      await this.sessionOfJob.withholdInput().catch((error) => {
+        throw isTransient(error) ? new RetryAfter(FILES_DELAY_MS, `its input cannot be read now: ${error}`) : error;
+      });
+    }
     for (const warning of grant.input_warnings ?? []) {
       session.warn(`${grant.key}: ${warning}`);
       this.journal.log(`warning: ${warning}`);

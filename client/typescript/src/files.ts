@@ -14,13 +14,13 @@ export const STORE_WAIT_MS = 60_000;
 
 const sizeOf = (file: Attachment) => file.size;
 
-/** `checkReach` throws if the job must not get the files of a prerequisite. */
+/** `checkReach` throws if the job must not get the files of a prerequisite, or without one those of its input. */
 export async function fetchInputs(
   session: Session,
   item: string,
   directory: string,
   signal: AbortSignal,
-  checkReach: (prerequisite: string, ref: string) => Promise<void> | undefined,
+  checkReach: (prerequisite: string | undefined, ref: string) => Promise<void> | undefined,
 ): Promise<void> {
   const names = new NameSet(directory);
   let after: string | undefined;
@@ -28,7 +28,7 @@ export async function fetchInputs(
     const page = await session.send("GET", "attachments", { query: { item, after }, signal });
     for (const { prerequisite, withheld, attachments, ref } of page.rows) {
       if (withheld) throw failure("forbidden", `the files of ${prerequisite ?? item} are withheld`, "use a token whose keys include them");
-      if (prerequisite) await checkReach(prerequisite, ref ?? "");
+      await checkReach(prerequisite, ref ?? "");
       const below = prerequisite ? `needs/${prerequisite}/` : "";
       for (const file of attachments) await names.add(below + file.name);
       await sideBySide(attachments, sizeOf, (file) => download(session, ref, file, pathIn(directory, below + file.name), signal));

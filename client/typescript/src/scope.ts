@@ -1,4 +1,5 @@
 // The option scope of a worker: whatever a job does through job.board uses a credential that reaches only the keys of its group.
+import { isDeepStrictEqual } from "node:util";
 import { matcher } from "./backlog.js";
 import { failure, hasCode } from "./errors.js";
 import type { JobLease } from "./lease.js";
@@ -36,6 +37,8 @@ export class JobSession extends Session {
   /** The board keeps the idempotency keys of each job apart. */
   readonly #lanes: Lane[] = [];
   #credential: Promise<Credential> | undefined;
+  /** The key that a trigger has copied into the input, if the token does not reach it. */
+  #withheldCause: string | undefined;
 
   /** `onToken` gets the credential before it is used. */
   constructor(
@@ -68,14 +71,30 @@ export class JobSession extends Session {
     throw failure("forbidden", message, `wait within ${keys.join(", ")}, or widen the scope`);
   }
 
-  /** The worker fetches a prerequisite's files under its own token, so the board cannot withhold them. */
-  async checkFiles(prerequisite: string, ref: string): Promise<void> {
-    this.#credential ??= this.#askForCredential();
-    const { keys } = await this.#credential;
-    const result = ref.replace(/@.*/, "");
-    if (keys.some((pattern) => covers(pattern, result))) return;
-    const message = `${this.lease.grant.key} needs the files of ${prerequisite}, which its scope does not reach`;
-    throw failure("forbidden", message, `add ${result} to the worker's scope, if the job may read it`);
+  /** The worker has claimed the item under its own token, so this reads a trigger's copy in the input again as the job may see it. */
+  async withholdInput(): Promise<void> {
+    const { grant, job } = this.lease;
+    const { value: shown } = await this.send("GET", `keys/${grant.key}@${grant.posted_version ?? grant.version}`, { signal: job.signal });
+    if (!shown?.withheld || isDeepStrictEqual(shown, grant.input)) return;
+    this.#withheldCause = shown.key;
+    grant.input = shown;
+    if (!grant.posted_version) grant.value = shown;
+    const lack = `${shown.key} lies beyond the job's scope, so the input lacks the trigger's copy of it`;
+    grant.input_warnings = [...(grant.input_warnings ?? []), `${lack}; post the item into that key's group, or widen the scope`];
+  }
+
+  /** The worker fetches files under its own token, so the board cannot withhold them. Without a prerequisite, they are the input's. */
+  async checkFiles(prerequisite: string | undefined, ref: string): Promise<void> {
+    let beyond = this.#withheldCause;
+    if (prerequisite) {
+      this.#credential ??= this.#askForCredential();
+      const { keys } = await this.#credential;
+      const result = ref.replace(/@.*/, "");
+      beyond = keys.some((pattern) => covers(pattern, result)) ? undefined : result;
+    }
+    if (!beyond) return;
+    const message = `${this.lease.grant.key} needs the files of ${prerequisite ?? beyond}, which its scope does not reach`;
+    throw failure("forbidden", message, `add ${beyond} to the worker's scope, if the job may read it`);
   }
 
   async #askForCredential(): Promise<Credential> {

@@ -131,6 +131,25 @@ describe("scoped jobs", { timeout: 120_000 }, () => {
     for (const group of ["acme", "common"]) assert.equal(await operator.result(`jobs/acme/from-${group}`), `jobs/${group}/files`);
   });
 
+  test("a trigger's copy from beyond the scope is withheld", async () => {
+    const { operator, worker, warnings } = await securedBoard();
+    await operator.addTrigger("check", { on: "studies/**", post: "jobs/acme/" });
+    writeFileSync("deal.txt", "the price");
+    const attachments = await operator.upload("deal.txt");
+    for (const group of ["acme", "bolt"]) {
+      await operator.append(`studies/${group}/plan`, `the plan of ${group}`);
+      await operator.request("POST", `append/studies/${group}/file`, { query: { envelope: true }, body: { value: "a file", attachments } });
+    }
+    const seen: Record<string, unknown> = {};
+    const job = ({ input, grant }: Job<{ key: string; value?: string; withheld?: true }>) => {
+      assert.doesNotMatch(JSON.stringify(grant), /of bolt/);
+      seen[input.key] = input.value ?? input.withheld;
+    };
+    await assert.rejects(work(worker, job), /needs the files of studies\/bolt\/file, which its scope/);
+    assert.deepEqual(seen, { "studies/acme/plan": "the plan of acme", "studies/acme/file": "a file", "studies/bolt/plan": true });
+    assert.match(warnings.join(), /studies\/bolt\/plan lies beyond/);
+  });
+
   test("the everyday calls and tools work within the scope", async () => {
     const { operator, worker } = await securedBoard();
     await operator.addNamespace("drafts/**", "shared");

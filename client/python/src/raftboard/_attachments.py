@@ -272,8 +272,8 @@ async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progr
             if row.get("withheld"):
                 message = f"the files of {row.get('prerequisite', hold.name)} are withheld, so the job would lack them"
                 raise Forbidden.make("forbidden", message, "use a token whose keys include them")
-            if hold.scope is not None and "prerequisite" in row:
-                await run(check_files(hold, row["prerequisite"], row.get("ref", "")))
+            if hold.scope is not None:
+                await run(check_files(hold, row.get("prerequisite", ""), row.get("ref", "")))
         with _leaving_to_other_disks():
             await transfer.download(files, directory)
         if not (after := page.get("next")):

@@ -13,10 +13,11 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
 
-from ._errors import Error, Forbidden, LeaseLost, NotDone, UnknownOutcome
+from ._causes import RetryAfter
+from ._errors import Error, Forbidden, LeaseLost, NotDone, RateLimited, Unavailable, UnknownOutcome
 from ._holding import Hold, send_patiently
 from ._records import Object, encode
-from ._request import Request, post
+from ._request import Request, get, post
 from ._session import Session, is_unknown_to_node
 
 Patterns = str | Sequence[str]
@@ -60,6 +61,7 @@ class JobSession(Session):
         self._worker, self._hold = worker, hold
         self._job_token = ""
         self._keys: list[str] = []  # The patterns that the token reaches.
+        self._withheld_cause = ""  # The key that a trigger has copied into the input, if the token does not reach it.
         self._asking = asyncio.Lock()
         self._free_lanes = []  # The board keeps a job's idempotency keys apart from those of its worker.
         self.phases_read = {}
@@ -106,13 +108,35 @@ class JobSession(Session):
                 message = f"the job of {self._hold.name} cannot wait for {key}, which lies beyond its scope"
                 raise Forbidden.make("forbidden", message, f"wait within {', '.join(self._keys)}, or widen the scope")
 
+    async def withhold_input(self) -> None:
+        """The worker has claimed the item under its own token, so read the input again as the job may see it."""
+        grant, name = self._hold.grant, self._hold.name
+        await self._ask_for_token(is_patient=True)
+        try:
+            shown = (await self.send(get(f"keys/{name}@{grant.get('posted_version') or grant['version']}")))["value"]
+        except (Unavailable, RateLimited) as error:
+            raise RetryAfter(1, f"its input cannot be read now: {error}") from error
+        if shown == grant["input"] or not (isinstance(shown, dict) and shown.get("withheld")):
+            return
+        grant["input"], self._withheld_cause = shown, shown["key"]
+        if not grant.get("posted_version"):
+            grant["value"] = shown
+        grant["input_warnings"] = [
+            *grant.get("input_warnings", ()),
+            f"{shown['key']} lies beyond the job's scope, so the input lacks the trigger's copy of it; "
+            "post the item into that key's group, or widen the scope",
+        ]
+
     async def check_files(self, prerequisite: str, ref: str) -> None:
         """The worker fetches files under its own token, so the board cannot withhold them."""
-        await self._ask_for_token(is_patient=True)
-        result = ref.partition("@")[0]
-        if not any(_covers(pattern, result) for pattern in self._keys):
-            message = f"{self._hold.name} needs the files of {prerequisite}, which its scope does not reach"
-            raise Forbidden.make("forbidden", message, f"add {result} to the worker's scope, if the job may read it")
+        beyond = self._withheld_cause
+        if prerequisite:
+            await self._ask_for_token(is_patient=True)
+            result = ref.partition("@")[0]
+            beyond = "" if any(_covers(pattern, result) for pattern in self._keys) else result
+        if beyond:
+            message = f"{self._hold.name} needs the files of {prerequisite or beyond}, which its scope does not reach"
+            raise Forbidden.make("forbidden", message, f"add {beyond} to the worker's scope, if the job may read it")
 
     def refusal(self, problem: Object, request: Request) -> Error:
         if (problem["code"], problem.get("field")) != ("unauthenticated", "lease"):
@@ -137,8 +161,19 @@ async def check_wait(hold: Hold, keys: Sequence[str]) -> None:
         await session.check_wait(keys)
 
 
+def may_have_copy(hold: Hold) -> bool:
+    """Whether the input of a scoped job may be a trigger's copy of a record. Every such item has a depth."""
+    return hold.scope is not None and hold.depth > 0 and "input" in hold.grant
+
+
+async def withhold_input(hold: Hold) -> None:
+    """Keep a scoped job from getting a trigger's copy of another group's record as its input."""
+    if isinstance(session := session_for(hold, hold.session), JobSession):
+        await session.withhold_input()
+
+
 async def check_files(hold: Hold, prerequisite: str, ref: str) -> None:
-    """Keep a scoped job from getting the files of other groups' results among its inputs."""
+    """Keep a scoped job from getting other groups' files. Without a prerequisite, they are those of its input."""
     if isinstance(session := session_for(hold, hold.session), JobSession):
         await session.check_files(prerequisite, ref)
 

@@ -52,7 +52,7 @@ from ._presence import Presence, Slot
 from ._records import Object, given, millis
 from ._request import Request
 from ._rules import Queue
-from ._scope import check_scope, running_scoped
+from ._scope import check_scope, may_have_copy, running_scoped, withhold_input
 from ._slots import IdleSlots, SlotClaim
 from ._spans import Span, attributes_of, is_tracing, outside_spans
 from ._step_ending import EndingSteps
@@ -723,6 +723,8 @@ class Worker(BaseWorker):
             return None
         holds = [lease._hold]
         try:
+            if may_have_copy(lease._hold):
+                await self.client._run(withhold_input(lease._hold))
             warn_of_inputs(holds)
             with writes_under(holds), ExplainingErrors(holds):
                 self._parse_input(lease)

@@ -2,6 +2,7 @@ package backlog
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -20,6 +21,7 @@ func (a *app) needsCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "needs [KEY]", Short: "Print the prerequisites of an item with their results, as JSON Lines",
 		Long: `Each line has the "key", "input", "result" and "status" of an item that KEY needs or comes after,
 as they are now. An item that is not done, outdated or invalidated has the result null, and may have a "reason".
+A key or pattern that your token does not cover gets one line with the status "withheld".
 The files of a result are listed under "attachments"; a job has them in $RAFTBOARD_IN/needs.
 Inside a command of work or run, KEY defaults to the command's item.`,
 		Example: `raftboard post claims/part 12
@@ -84,23 +86,33 @@ func (n *needsList) printAll(ctx context.Context) error {
 
 // printKeys reads each key by itself, because a token may reach them all but no pattern that covers them.
 func (n *needsList) printKeys(ctx context.Context, keys []string) error {
-	items := make([]*wirepb.ItemResult, len(keys))
+	items, isBeyond := make([]*wirepb.ItemResult, len(keys)), make([]bool, len(keys))
 	err := concurrent.Each(len(keys), len(keys), func(i int) error {
 		page, _, err := n.board.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: keys[i], Keys: keys[i : i+1], Unfinished: true}, n.remote.Reading())
 		if len(page.GetItems()) > 0 {
 			items[i] = page.Items[0]
 		}
+		isBeyond[i] = errors.Is(err, client.ErrForbidden)
+		if isBeyond[i] {
+			return nil
+		}
 		return err
 	})
 	for i := 0; err == nil && i < len(keys); i++ {
-		err = n.print(keys[i], items[i])
+		if isBeyond[i] {
+			err = n.printWithheld(keys[i])
+		} else {
+			err = n.print(keys[i], items[i])
+		}
 	}
 	return err
 }
 
 func (n *needsList) printPattern(ctx context.Context, pattern string) error {
 	alsoWaiting, err := n.comingAfter(ctx, pattern)
-	if err != nil {
+	if errors.Is(err, client.ErrForbidden) {
+		return n.printWithheld(pattern)
+	} else if err != nil {
 		return err
 	}
 	var removed *wirepb.RemovedCount
@@ -137,6 +149,17 @@ func (n *needsList) comingAfter(ctx context.Context, pattern string) (map[string
 			return keys, err
 		}
 	}
+}
+
+// printWithheld prints a key or pattern beyond the caller's token. Its name is all that the item itself shows.
+func (n *needsList) printWithheld(name string) error {
+	if n.printed[name] {
+		return nil
+	}
+	n.printed[name] = true
+	n.withheld++
+	row := jsonform.Obj("key", name, "result", jsonform.Raw(nil), "result_gone", true, "result_withheld", true, "status", "withheld")
+	return n.console.Out.Stream(render.From(row), name, nil, nil)
 }
 
 // print prints one prerequisite, unless it has been printed already. item is nil if the board no longer has it.

@@ -35,6 +35,7 @@ type runFlags struct {
 	noLogs        bool
 	keepFailed    bool
 	hidden        client.Hidden
+	scope         []string
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -70,6 +71,9 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 			if f.requireFinish && f.result+f.resultsKey != "" {
 				return exitcode.Usagef("leave out --result and --results-key", "with --require-finish, the command stores the result itself")
 			}
+			if f.scope != nil && f.next == "" {
+				return exitcode.Usagef("give --next 'jobs/*/**' instead of --claim", "--scope takes the item's group from the first * of a pattern")
+			}
 			if err := checkTimeLimit(c.Flags(), f.timeLimit); err != nil {
 				return err
 			}
@@ -96,6 +100,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 	c.Flags().BoolVar(&f.noLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&f.keepFailed, "keep-failed", false, keepFailedUsage)
 	declareHiddenOutput(c.Flags(), &f.hidden)
+	declareScope(c.Flags(), &f.scope)
 	return c
 }
 
@@ -106,6 +111,11 @@ func (a *app) run(ctx context.Context, f *runFlags, line commandLine, path strin
 	}
 	if err := a.remote.LearnName(ctx); err != nil {
 		return err
+	}
+	if f.scope != nil { // a mistake must not use an attempt
+		if err := b.CheckScope(ctx, f.next, f.scope...); err != nil {
+			return cli.Refused(err)
+		}
 	}
 	guard, stopGuard, err := a.remote.StartGuard(ctx)
 	if err != nil {
@@ -142,6 +152,11 @@ func (a *app) run(ctx context.Context, f *runFlags, line commandLine, path strin
 		a.console.Warn("%s", strings.TrimSpace(before))
 	}
 	a.mentionUnposted(r)
+	if f.scope != nil {
+		if err := lease.Confine(ctx, f.next, f.scope...); err != nil {
+			return errors.Join(cli.Refused(err), a.finish(f, lease, client.ErrStopWork))
+		}
+	}
 	var input []byte
 	if line.command.Placeholder != "" {
 		if input, err = lease.Input(ctx); err != nil {
@@ -189,6 +204,11 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		return notStarted(err)
 	}
 	defer cleanUp()
+	if f.scope != nil {
+		if env, err = confine(ctx, lease, env); err != nil {
+			return notStarted(err)
+		}
+	}
 	process, err := relay.Start(guard, a.childCommand(f, argv, env))
 	if err != nil {
 		return notStarted(err)

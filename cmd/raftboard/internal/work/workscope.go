@@ -20,9 +20,9 @@ func checkScopeFlags(flags *pflag.FlagSet) error {
 	switch {
 	case !flags.Changed("scope"):
 	case flags.Changed("batch"):
-		return exitcode.Usagef("leave out --batch", "a batch may have items of several groups, so it cannot have a --scope")
+		return exitcode.Usagef("leave out --batch; --jobs runs several items at once, each with its own token", "a batch may have items of several groups, so it cannot have a --scope")
 	case flags.Changed("git"):
-		return exitcode.Usagef("leave out one of them", "with --git, all jobs share one repository, which --scope cannot confine")
+		return exitcode.Usagef("leave out --scope, and give each group a repository and a worker with a token for its keys", "with --git, all jobs share one repository, which --scope cannot confine")
 	}
 	return nil
 }
