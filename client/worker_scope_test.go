@@ -199,3 +199,27 @@ func TestAJobsTokenComesThroughAnOutageIsMaskedAndEndsWithItsLease(t *testing.T)
 		mustBe(t, err, client.ErrUnauthenticated)
 	})
 }
+
+func TestAScopedJobGetsNoCopyOfAnotherGroupsRecord(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx := openCustomers(t), t.Context()
+		res, err := b.AddTrigger(ctx, &boardpb.TriggerAdd{Name: "check", On: "findings/**", Post: "jobs/acme/", Existing: true})
+		ok(t, "add the trigger", res, err)
+		var seen, warnings []string
+		if err := b.Work(ctx, scopedOptions(t), func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			input, err := l.Input(ctx)
+			seen, warnings = append(seen, string(input), string(l.Value())), append(warnings, l.ScopeWarning())
+			return client.Done{}, err
+		}); err != nil {
+			t.Fatal(err)
+		}
+		all := strings.Join(seen, "\n")
+		if strings.Count(all, "plan of acme") != 2 || strings.Count(all, `"withheld":true`) != 2 || strings.Contains(all, "plan of zeta") {
+			t.Errorf("the jobs got\n%s", all)
+		}
+		if !strings.HasPrefix(strings.Join(warnings, ""), "findings/zeta/notes lies beyond") {
+			t.Errorf("the warnings are %q", warnings)
+		}
+	})
+}
