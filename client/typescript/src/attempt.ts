@@ -479,6 +479,7 @@ export class Attempt {
         return this.waits.sleep(name, ms);
       },
       emit: (value) => this.#pieces.emit(value),
+      emitter: () => this.#pieces.emitter(),
       log: (...parts) => this.journal.log(format(...parts)),
       progress: (...parts) => this.journal.progress(parts.length > 1 ? format(...parts) : parts[0]),
       count: (name, amount) => this.journal.count(name, amount),

@@ -74,7 +74,7 @@ export async function stepOfPost(lease: Lease): Promise<string | undefined> {
 
 /**
  * The step that emits a piece of this attempt, or "" outside steps. Readers drop pieces by their step, so a wrong one would lose or
- * double text. It returns nothing for what a failed step has left running, and throws if the context is plainly not the caller's own.
+ * double text. It returns nothing in the context of a failed step, and throws if the context is plainly not the caller's own.
  */
 export function stepOfPiece(lease: Lease): string | undefined {
   const running = runningSteps.get(lease);
@@ -82,16 +82,21 @@ export function stepOfPiece(lease: Lease): string | undefined {
   if (step && running?.has(step)) return step.name;
   const isOwn = step?.lease === lease;
   // An error would end the process if it came from the callback of a stream that the failed step has left open.
-  if (isOwn && isCutOff(step, running)) return undefined;
+  if (comesFromFailedStep(lease)) return undefined;
   const isBesideSteps = !running?.size || (!step && comesFromJob(lease));
   if (!isOwn && isBesideSteps) return "";
   const [other = step] = running ?? [];
   const refusal = new Permanent(
     `nothing was emitted, because the client cannot tell whether the piece belongs to the step ${other?.name}: emit before a step ` +
-      'returns; give a limiter or a shared stream AsyncLocalStorage.bind(callback) of "node:async_hooks"',
+      "returns; for a limiter or a shared stream, call job.emitter() in the step, and emit with what that returns",
   );
   excuse(refusal);
   throw refusal;
+}
+
+/** Whether the caller has the context of a step of this attempt that has failed. */
+export function comesFromFailedStep(lease: Lease): boolean {
+  return comesFromStep(lease) && isCutOff(currentStep.getStore(), runningSteps.get(lease));
 }
 
 /** Whether the step has failed, or has returned inside one that has. */

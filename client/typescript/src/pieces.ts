@@ -1,6 +1,7 @@
 // Sends what a job emits. The pieces of one attempt go in order, with one request at a time, so that a repeat cannot overtake another.
-import { runningStepsOf, stepOfPiece } from "./context.js";
-import { failure, isTransient } from "./errors.js";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { comesFromFailedStep, runningStepsOf, stepOfPiece } from "./context.js";
+import { failure, hasCode, isTransient } from "./errors.js";
 import { describeLostGetters } from "./getters.js";
 import { Encoded, encode, encoding } from "./json.js";
 import type { JobLease } from "./lease.js";
@@ -16,9 +17,14 @@ const MAX_UNSENT_BYTES = 8 << 20;
 /** What a piece costs beside its value and the name of its step. */
 const OVERHEAD_BYTES = 32;
 const QUOTES = 2;
+const STRAY_ADVICE =
+  "the job has emitted in the context of a step that has failed, so readers get a gap instead: " +
+  "call job.emitter() in each step, and emit with what that returns";
 
-/** `json` is unset in a reset. `bytes` is its size. `number` counts the attempt's calls of emit and its resets, up to this one. */
-type Piece = { step: string; json?: string; bytes: number; number: number };
+/** What stands in the place of a value: readers drop the step's pieces, or learn that some are missing, or both. */
+type Signal = { reset?: true; lost?: true };
+/** It has `json` or a `signal`. `bytes` is the size of the first. `number` counts the attempt's pieces, up to this one. */
+type Piece = { step: string; json?: string; signal?: Signal; bytes: number; number: number };
 
 const costOf = ({ step, bytes }: Piece) => bytes + Buffer.byteLength(step) + OVERHEAD_BYTES;
 const isText = (json: string | undefined): json is string => Boolean(json?.startsWith('"'));
@@ -49,6 +55,10 @@ export class Pieces {
   #sending: Promise<void> | undefined;
   /** The steps that have emitted since they began. */
   readonly #emitters = new Set<string>();
+  /** Those among them that have a gap. */
+  readonly #gapped = new Set<string>();
+  /** The names whose calls have overlapped. Readers could not tell their pieces apart. */
+  readonly #shared = new Set<string>();
   /** By step, the first half of a surrogate pair with which its last text has ended. JSON cannot carry that alone. */
   readonly #halves = new Map<string, string>();
   /** The board has refused pieces, and the job has yet to hear of it. */
@@ -64,16 +74,42 @@ export class Pieces {
     private readonly warn: (message: string) => void,
   ) {}
 
-  emit(value: unknown): void {
+  /** Returns an emit that belongs to the caller's step, in whatever context it is called. */
+  emitter(): (value: unknown) => void {
+    const isBound = !comesFromFailedStep(this.lease);
+    return AsyncLocalStorage.bind((value: unknown) => this.emit(value, isBound));
+  }
+
+  /** `isBound` says that the job has chosen the caller's context, which a limiter's task merely inherits. */
+  emit(value: unknown, isBound = false): void {
     this.#hasEmitted = true;
     // An attempt that has lost its item has no readers. An error would end the process if it came from a stream's callback.
     if (this.lease.loss || this.#outage) return;
-    const step = this.#closed ? undefined : stepOfPiece(this.lease);
-    if (step === undefined) {
-      const isExpected = this.lease.job.signal.aborted;
-      if (!isExpected) this.warn("the job has emitted after its step had failed or its attempt had ended, so no reader gets that");
+    if (this.#closed) {
+      const isExpected = isBound || this.lease.job.signal.aborted;
+      if (!isExpected) this.warn("the job has emitted after its attempt had ended, so no reader gets that");
       return;
     }
+    const step = stepOfPiece(this.lease);
+    if (step === undefined) {
+      if (!isBound) this.#loseStray();
+    } else if (this.#shared.has(step)) this.#addGap(step);
+    else this.#addValue(step, value);
+  }
+
+  /** A piece in the context of a failed step may be its leftover. But a limiter may also run any other code of the job there. */
+  #loseStray(): void {
+    for (const step of ["", ...runningStepsOf(this.lease)]) this.#addGap(step);
+    if (!this.lease.job.signal.aborted) this.warn(STRAY_ADVICE);
+  }
+
+  #addGap(step: string): void {
+    if (this.#gapped.has(step)) return;
+    this.#gapped.add(step);
+    this.#add(step, undefined, { lost: true });
+  }
+
+  #addValue(step: string, value: unknown): void {
     this.#throwRefusal();
     const half = this.#halves.get(step) ?? "";
     const text = typeof value === "string" ? half + value : undefined;
@@ -97,9 +133,9 @@ export class Pieces {
     throw refusal;
   }
 
-  #add(step: string, json?: string): void {
-    const piece = { step, json, bytes: Buffer.byteLength(json ?? ""), number: ++this.#count };
-    if (json) this.#emitters.add(step);
+  #add(step: string, json?: string, signal?: Signal): void {
+    const piece = { step, json, signal, bytes: Buffer.byteLength(json ?? ""), number: ++this.#count };
+    if (json || signal?.lost) this.#emitters.add(step);
     const last = this.#unsent.at(-1);
     const continuesLast = last?.step === step && isText(last.json) && isText(json);
     if (continuesLast && last.bytes + piece.bytes - QUOTES <= MAX_PIECE_BYTES) {
@@ -127,10 +163,17 @@ export class Pieces {
     return this.#count ? this.flush() : undefined;
   }
 
-  /** Tells readers to drop what a step has emitted, because it has failed. */
+  /** Call it when calls of a name overlap. */
+  share(step: string): void {
+    this.#shared.add(step);
+  }
+
+  /** Tells readers to drop what a step has emitted. If its name is shared, some of that may count, so a gap takes its place. */
   reset(step: string): void {
+    const isShared = this.#shared.has(step);
     this.#halves.delete(step);
-    if (this.#emitters.delete(step) && !this.#closed) this.#add(step);
+    if (!isShared) this.#gapped.delete(step);
+    if (this.#emitters.delete(step) && !this.#closed) this.#add(step, undefined, isShared ? { reset: true, lost: true } : { reset: true });
   }
 
   /**
@@ -177,14 +220,22 @@ export class Pieces {
 
   /** It never throws. */
   async #sendPart(part: Piece[]): Promise<void> {
-    const pieces = part.map(({ step, json }) => (json ? { step, value: new Encoded(json) } : { step, reset: true }));
-    try {
-      if (!this.lease.loss && !this.#outage) await this.lease.sendPart({ emit: pieces }, { isExpendable: true });
-    } catch (error) {
-      this.#noteFailure(error);
-    }
+    const pieces = part.map(({ step, json, signal }) => (json ? { step, value: new Encoded(json) } : { step, ...signal }));
+    const readersKnow = await this.#deliver(pieces);
+    if (!readersKnow) await this.#deliver([...new Set(part.map(({ step }) => step))].map((step) => ({ step, lost: true })));
     for (const piece of part) this.#unsentBytes -= costOf(piece);
     this.#answered = Math.max(this.#answered, part.at(-1)?.number ?? 0);
+  }
+
+  /** Returns whether readers get the pieces or a gap. A full board and a hook leave one, but a proxy does not. */
+  async #deliver(pieces: object[]): Promise<boolean> {
+    try {
+      if (!this.lease.loss && !this.#outage) await this.lease.sendPart({ emit: pieces }, { isExpendable: true });
+      return true;
+    } catch (error) {
+      this.#noteFailure(error);
+      return hasCode(error, "limit_board_bytes") || (hasCode(error, "forbidden") && error.details.field === "hook");
+    }
   }
 
   #noteFailure(error: unknown): void {

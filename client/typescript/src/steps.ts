@@ -114,6 +114,7 @@ export class Steps {
         this.complain(`the job reads ${spell("value", path)} of the step "${name}", which JSON cannot keep (${why}): ${PLAIN_DATA}`),
       );
     } finally {
+      if (use.forgetting) this.pieces.reset(name); // This comes last, because forgetting the stored step resets its gaps too.
       use.running--;
       this.running--;
     }
@@ -273,6 +274,7 @@ export class Steps {
 
   async #forget(name: string, use: Use): Promise<void> {
     this.warnOnce(`several steps named ${name} run side by side, so none is stored and a later attempt runs them again: ${OWN_NAME}`);
+    this.pieces.share(name);
     await use.storing;
     await this.lease.sendPart({ steps: { forget: [name, nameOfMembers(name)] } });
   }

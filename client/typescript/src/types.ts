@@ -494,6 +494,11 @@ export interface Job<Input = unknown> {
    * its pieces. It throws for a value that is not JSON or has more than 64 KiB, and if the board has refused earlier pieces.
    */
   emit(value: unknown): void;
+  /**
+   * Returns an `emit` that belongs to the caller's step in any callback, also under a limiter. Once that step has failed, it emits
+   * nothing. A plain `emit` cannot be sure of that, and leaves a gap.
+   */
+  emitter(): (value: unknown) => void;
   /** Adds a line to the attempt's log. It formats as console.log does, masks secrets, and never waits. */
   log(...parts: unknown[]): void;
   /** Says how far the job is. A number or an object is shown as text, and several arguments as by `log`. */

@@ -13,7 +13,7 @@ import { everySecondIsLost, freshBoard, raftboard, startNode, startProgram, star
 const node = await startNode();
 const KEY = "claims/a";
 
-/** What a reader shows: the text of each step. */
+/** What a reader shows: the text of each step, with a question mark for a gap. */
 class Screen {
   readonly events: RunEvent[] = [];
   readonly texts: Record<string, string> = {};
@@ -26,9 +26,10 @@ class Screen {
   async #read(events: AsyncIterable<RunEvent>): Promise<this> {
     for await (const event of events) {
       this.events.push(event);
-      if (event.kind !== "piece" && event.kind !== "reset") continue;
+      if (event.kind !== "piece" && event.kind !== "reset" && event.kind !== "gap") continue;
       const name = event.key === KEY ? event.step : `${event.key} ${event.step}`;
       if (event.kind === "reset") delete this.texts[name];
+      else if (event.kind === "gap") this.texts[name] = `${this.texts[name] ?? ""}?`;
       else this.texts[name] = (this.texts[name] ?? "") + (typeof event.value === "string" ? event.value : JSON.stringify(event.value));
     }
     return this;
@@ -72,14 +73,14 @@ describe("emit and follow", { concurrency: true, timeout: 120_000 }, () => {
     assert.deepEqual(warnings, []);
   });
 
-  test("a step that fails and runs again leaves only its last text, whatever its first try goes on to emit", async () => {
+  test("a step that fails and runs again leaves only its last text, whatever the emitter of its first try gets", async () => {
     const { board } = await freshBoard(node);
     const screen = await followed(board);
     await work(board, async (job) => {
       await job.step("kept", () => job.emit(`attempt ${job.attempt}`));
       let leftRunning = () => {};
       const failing = async () => {
-        leftRunning = AsyncLocalStorage.bind(() => job.emit("late"));
+        leftRunning = job.emitter().bind(null, "late");
         job.emit("wrong");
         await screen.shows("draft", "wrong");
         job.emit("unsent\ud83d");
@@ -268,7 +269,7 @@ describe("emit and follow", { concurrency: true, timeout: 120_000 }, () => {
     assert.ok((await screen.done).events.some((event) => event.kind === "gap" && event.step === "long"));
   });
 
-  test("what a failed step has left running emits nothing and throws nothing while another step runs", async () => {
+  test("what a failed step has left running leaves a gap and throws nothing while another step runs", async () => {
     const { board } = await freshBoard(node);
     const screen = await followed(board);
     const errors: unknown[] = [];
@@ -288,7 +289,53 @@ describe("emit and follow", { concurrency: true, timeout: 120_000 }, () => {
       await fallback.catch((error) => errors.push(error));
     });
     assert.deepEqual(errors, []);
-    await assertShows(board, screen, { fallback: "whole" });
+    await assertShows(board, screen, { fallback: "?whole", "": "?" });
+  });
+
+  for (const [how, texts] of [
+    ["emit", { live: "?", "": "?" }],
+    ["emitter", { live: "whole" }],
+  ] as const) {
+    test(`a limiter that runs a task in the context of a failed step loses no piece of job.${how} without a gap`, async () => {
+      const { board } = await freshBoard(node);
+      const screen = await followed(board);
+      await work(board, async (job) => {
+        const queued = Promise.withResolvers<() => void>();
+        const broken = job.step("broken", async () => {
+          void setImmediate(await queued.promise).then((next) => next());
+          throw new Error("the model is down");
+        });
+        const live = job.step("live", () => {
+          const emit = how === "emit" ? job.emit : job.emitter();
+          return new Promise((resolve) => queued.resolve(() => resolve(emit("whole"))));
+        });
+        await Promise.allSettled([broken, live]);
+      });
+      await assertShows(board, screen, texts);
+    });
+  }
+
+  for (const second of ["two", ""]) {
+    test(`overlapping calls of one name leave a gap if the second emits "${second}"`, async () => {
+      const { board } = await freshBoard(node);
+      const screen = await followed(board);
+      await work(board, async (job) => {
+        const hasEnded = Promise.withResolvers<void>();
+        const first = job.step("draft", () => [job.emit("one"), hasEnded.promise][1]);
+        await screen.shows("draft", "one");
+        hasEnded.resolve(await job.step("draft", () => job.emit(second)).then(() => {}));
+        await Promise.all([first, job.step("quiet", () => 1), job.step("quiet", () => 2)]);
+      });
+      await assertShows(board, screen, { draft: "?" });
+    });
+  }
+
+  test("pieces that a proxy refuses leave a gap", async (t) => {
+    const { board, options } = await freshBoard(node);
+    const screen = await followed(board);
+    const relay = await startRelay(t, node, (_route, _nth, body) => body.length > 4000 && "too large");
+    await work(await connect({ ...options, url: relay.url }), (job) => job.step("draft", () => job.emit("x".repeat(5000))));
+    await assertShows(board, screen, { draft: "?" });
   });
 
   test("a piece whose step is unclear is refused", async () => {
