@@ -120,6 +120,9 @@ func (a *Agent) warnOfPauses(ctx context.Context, items []*boardpb.Item) (out li
 	var paused []string
 	for _, row := range rules.GetRules() {
 		pattern := row.GetRule().GetPattern()
+		if row.GetRule().GetEach() != nil {
+			out = append(out, a.warnOfGroupBudgets(ctx, pattern, items)...)
+		}
 		if row.GetRule().Stops() && slices.ContainsFunc(items, func(item *boardpb.Item) bool { return keynames.Match(pattern, item.Key) }) {
 			out = append(out, warnOfBudget(row.Rule)...)
 			if row.Rule.Paused {

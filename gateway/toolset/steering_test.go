@@ -79,3 +79,16 @@ func TestAModelHearsOfASpentBudget(t *testing.T) {
 		bob.call("ok", `has spent its budget`, `bb_claims`)
 	})
 }
+
+func TestAPostNamesTheGroupsThatHaveSpentTheirBudgets(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		for _, group := range []string{"a", "c"} {
+			must(ann.Client.Board("").SetQueue(t.Context(), &boardpb.QueueSet{Pattern: "claims/*/**", Each: true, Group: group,
+				Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(0.0)}}}))
+		}
+		ann.call("ok", `posted 1 item\nTo wait`, `bb_post {"items":[{"key":"claims/b/1","text":"t"}]}`)
+		ann.call("ok", `posted 3 items\nThe queue claims/a/\*\* has .*budget usd=0.*Ask your user.*\nTo wait`,
+			`bb_post {"items":[{"key":"claims/b/2","text":"t"},{"key":"claims/a/1","text":"t"},{"key":"claims/a/2","text":"t"}]}`)
+		ann.call("ok", `The queue claims/c/\*\* has`, `bb_post {"to":"claims/c","items":[{"text":"t"}]}`)
+	})
+}
