@@ -10,6 +10,7 @@ import (
 func Groups(rev uint64, page *wirepb.GroupsPage) Object {
 	o := Obj("rev", rev, "groups", Each(page.GetGroups(), rule))
 	o.AddSet("next", page.GetNext())
+	o.AddSet("total", page.GetTotal())
 	return o
 }
 

@@ -26,10 +26,10 @@ func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound
 	var rules []waitingUnder
 	for _, r := range s.b.RuleStates() {
 		if mayHold := r.Paused || r.Rate != nil || len(r.Budgets) > 0; mayHold && r.Matcher.Overlaps(s.pattern) {
-			rules = append(rules, waitingUnder{r, waiting(s.countUnder(r.Matcher, counts))})
+			rules = append(rules, waitingUnder{RuleState: r, items: waiting(s.countUnder(r.Matcher, counts))})
 		}
 	}
-	rules = append(rules, s.waitingGroups()...)
+	rules = append(rules, s.waitingGroups(nowT)...)
 	if bound = s.stoppingRule(rules, counts); bound.stops {
 		return bound
 	}
@@ -37,8 +37,7 @@ func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound
 		if r.Stops() || r.items == 0 {
 			continue
 		}
-		firstMs, _ := timeOfStart(r.RuleState, 1, nowT)
-		bound.usedUp = bound.usedUp || firstMs > 0
+		bound.usedUp = bound.usedUp || isUsedUp(r.RuleState, nowT)
 		// Each waiting item still needs one grant, which is a successful claim.
 		if ms, heldBack := timeOfStart(r.RuleState, r.items, nowT); ms > bound.ms {
 			bound.rule, bound.heldBack, bound.ms = r.Pattern, heldBack, ms
@@ -47,20 +46,27 @@ func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound
 	return bound
 }
 
+// isUsedUp tells whether a rate limit or a budget delays the next grant.
+func isUsedUp(r state.RuleState, nowT int64) bool {
+	ms, _ := timeOfStart(r, 1, nowT)
+	return ms > 0
+}
+
 // stoppingRule finds the rule whose pause or spent budget stops most of the selected items, if there is one.
 func (s selection) stoppingRule(rules []waitingUnder, counts *boardpb.NamespaceCounts) (bound ruleBound) {
 	var stopping int
-	var most uint64
+	var most, stopped uint64
 	for _, r := range rules {
 		if !r.Stops() || r.items == 0 && !r.Matcher.Covers(s.pattern) {
 			continue
 		}
 		stopping++
+		stopped = max(stopped, r.items, r.inStoppedGroups)
 		if r.items > most || !bound.stops {
 			bound, most = ruleBound{rule: r.Pattern, heldBack: r.Hold(1, 0).Why, stops: true}, r.items
 		}
 	}
-	bound.partly = bound.stops && most < waiting(counts)
+	bound.partly = bound.stops && stopped < waiting(counts)
 	if bound.partly && stopping > 1 { // together, the rules may stop all
 		isFree := func(key string) bool { return s.pattern.Match(key) && !s.b.IsStopped(key) }
 		bound.partly = waiting(s.b.CountStatuses(s.prefix, isFree)) > 0

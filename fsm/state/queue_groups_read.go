@@ -59,19 +59,60 @@ func (b *Board) GroupNames(r RuleState, after string, limit int, wanted func(nam
 	return names[:min(len(names), limit)]
 }
 
-// WaitingByGroup counts the items of a pattern that have yet to start, for each group of a rule. It decodes no record.
-func (b *Board) WaitingByGroup(r RuleState, p Pattern) map[string]uint64 {
-	counts, prefix := map[string]uint64{}, max(p.Prefix(), r.Matcher.Prefix())
+// WaitingGroups visits each group of a rule in which items of a pattern have yet to start, with its limits and the number of those
+// items. It decodes no record. The limits have no Matcher, and are shared among the groups that have no record.
+func (b *Board) WaitingGroups(r RuleState, p Pattern, each func(name string, limits RuleState, items uint64)) {
+	limitsOf := b.groupLimits(r)
+	name, items := "", uint64(0)
+	flush := func() {
+		if items > 0 {
+			each(name, RuleState{QueueRule: limitsOf(name), Running: r.runningByGroup[name]}, items)
+		}
+	}
+	prefix, hasWholeRule := max(p.Prefix(), r.Matcher.Prefix()), p.Covers(r.Matcher)
 	b.packedLeases(prefix, func(key string, l *packed) bool {
 		switch l.status() {
 		case boardpb.ItemStatus_ITEM_STATUS_READY, boardpb.ItemStatus_ITEM_STATUS_DELAYED, boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-			if !IsLock(key) && p.Match(key) && r.Matcher.Match(key) {
-				counts[r.GroupOf(key)]++
+			if IsLock(key) || !r.Matcher.Match(key) || !hasWholeRule && !p.Match(key) {
+				break
 			}
+			if group := r.GroupOf(key); group != name { // the keys of a group are adjacent
+				flush()
+				name, items = group, 0
+			}
+			items++
 		}
 		return strings.HasPrefix(key, prefix)
 	})
-	return counts
+	flush()
+}
+
+// groupLimits returns a function that is like groupRule, but gives all groups without a record one rule, which has no name.
+func (b *Board) groupLimits(r RuleState) func(name string) *boardpb.QueueRule {
+	defaults, records := r.Each.AsRule(), groupRuleTable.in(b.published)
+	return func(name string) *boardpb.QueueRule {
+		if stored, _ := records.get(groupID(r.Pattern, name), b.at); stored != nil {
+			return groupRuleOf(r.QueueRule, name, stored, b.T())
+		}
+		return defaults
+	}
+}
+
+// GroupsOutOfBudget yields the names of the groups of a rule, in order, whose ready items wait for a budget that is spent, and that has
+// no window or one of at least leastPerMs.
+func (b *Board) GroupsOutOfBudget(r RuleState, leastPerMs int64) iter.Seq[string] {
+	isOut := func(s *boardpb.Spending) bool { return s.Stops() || s.Budget.PerMs >= leastPerMs && s.IsSpent() }
+	return func(yield func(string) bool) {
+		if !budgetsGroups(r.QueueRule) {
+			return
+		}
+		limitsOf := b.groupLimits(r)
+		for name := range b.GroupsWithReadyItems(r, "") {
+			if slices.ContainsFunc(limitsOf(name).Budgets, isOut) && !yield(name) {
+				return
+			}
+		}
+	}
 }
 
 // IsStopped tells whether a pause or a budget keeps a key from being granted until somebody changes a rule.

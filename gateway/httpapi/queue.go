@@ -38,7 +38,7 @@ func queueRoutes() group {
 		{method: "GET", path: onBoard + "/queues", id: "listQueueRules", summary: "List the rules of queues, with the counts of their items",
 			handler: handle(listRules), answer: "rev:int rules:[Rule] versioned?:bool"},
 		{method: "GET", path: onBoard + "/queues/groups", id: "listQueueGroups", summary: "List the groups of a rule with limits for each, with what they have spent",
-			handler: handle(listGroups), answer: "rev:int groups:[Rule] next?"},
+			handler: handle(listGroups), answer: "rev:int groups:[Rule] next? total?:int"},
 		{method: "GET", path: onBoard + "/queues/groups/{group}", id: "getQueueGroup", summary: "Read one group of such a rule; has_budget says whether it has budget left",
 			handler: handle(getGroup), answer: "rev:int " + ruleShape},
 		{method: "POST", path: onBoard + "/queues", id: "setQueueRule", summary: "Pause, resume, limit, open or finish a queue",

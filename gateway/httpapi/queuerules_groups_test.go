@@ -39,6 +39,24 @@ func TestForecastsAndStallsKnowAGroupAtItsLimit(t *testing.T) {
 	})
 }
 
+func TestTheGroupsThatWaitLongForABudgetAreCountedOverAllPages(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		const waiting = "GET /queues/groups?pattern=claims/*/**&waiting=true&limit=1"
+		c.call(200, "POST /queues", `{"pattern":"claims/*/**","each":true,"budget":"usd=1/30d"}`)
+		c.call(200, "POST /queues", `{"pattern":"claims/*/**","each":true,"group":"b-brief","budget":"usd=none/30d,usd=1/m"}`)
+		for _, name := range []string{"a-idle", "b-brief", "c-waits", "d-waits"} {
+			c.call(200, "POST /items", `{"key":"claims/`+name+`/1","value":1}`)
+			c.attempt("claims/"+name+"/1", "complete", `{"report":{"counts":{"usd":1}}}`)
+		}
+		for _, name := range []string{"b-brief", "c-waits", "d-waits", "e-free"} {
+			c.call(200, "POST /items", `{"key":"claims/`+name+`/2","value":1}`)
+		}
+		c.call(200, waiting, "").want(`{"groups":[{"group":"c-waits"}],"next":"c-waits","total":2}`)
+		c.call(200, waiting+"&after=c-waits", "").want(`{"groups":[{"group":"d-waits"}],"next":null,"total":2}`)
+	})
+}
+
 func TestGroupsComeInPages(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {

@@ -116,7 +116,7 @@ declare global {
     time: string;
   };
   /** A row in the table of queues. Its pattern is that of a namespace or of a rule. */
-  type QueueRow = { pattern: string; counts: Queue; rule?: Rule; forecast?: Forecast; spentGroups?: Rule[] };
+  type QueueRow = { pattern: string; counts: Queue; rule?: Rule; forecast?: Forecast; waitingGroups?: { groups: Rule[]; total?: number } };
   /**
    * The record that is open on the screen Board: a version, a message or a file. `home` leads to the screen that it belongs to.
    * `item` is the key of the item whose result it may be.

@@ -51,6 +51,15 @@ export function ruleTests() {
     await audit(page, "groups");
   });
 
+  test("rules: Needs you counts all groups that wait for a budget, and leads to them", async (t) => {
+    const board = await newBoard("spent-groups");
+    await board.post(Array.from({ length: 120 }, (_, i) => `c${1000 + i}`));
+    await board.call("queues", { pattern, each: true, budget: "usd=0" });
+    const page = await open(t, "spent-groups/now");
+    await page.getByRole("link", { name: `Show all 120 groups of ${pattern} that wait for a budget` }).click();
+    await see(page, "claims/c1099");
+  });
+
   test("rules: Pause, Resume, Open and Finish act on the rule as it was shown, and only once", async (t) => {
     const { page, colleague, rule } = await queue(t, "toggles");
     const toggles = [

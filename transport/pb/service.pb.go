@@ -2091,10 +2091,11 @@ func (x *RulesQuery) GetGroups() *GroupsQuery {
 
 type GroupsQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`  // only this one, even if the board has never seen it
-	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`  // GroupsPage.next
-	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"` // at most 1,000; 0 is 100
-	Spent         bool                   `protobuf:"varint,4,opt,name=spent,proto3" json:"spent,omitempty"` // only those that have spent a budget
+	Group         string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`      // only this one, even if the board has never seen it
+	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`      // GroupsPage.next
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`     // at most 1,000; 0 is 100
+	Spent         bool                   `protobuf:"varint,4,opt,name=spent,proto3" json:"spent,omitempty"`     // only those that have spent a budget
+	Waiting       bool                   `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"` // only those whose ready items wait for a spent budget without a window, or with one of an hour or more
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2157,11 +2158,19 @@ func (x *GroupsQuery) GetSpent() bool {
 	return false
 }
 
+func (x *GroupsQuery) GetWaiting() bool {
+	if x != nil {
+		return x.Waiting
+	}
+	return false
+}
+
 // GroupsPage has, by name, the groups with ready or running items, limits of their own, or something in a window.
 type GroupsPage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Groups        []*RuleRow             `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
-	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"` // "" on the last page
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`    // "" on the last page
+	Total         uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"` // with GroupsQuery.waiting: the groups of all pages
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2208,6 +2217,13 @@ func (x *GroupsPage) GetNext() string {
 		return x.Next
 	}
 	return ""
+}
+
+func (x *GroupsPage) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
 }
 
 type RulesAnswer struct {
@@ -14503,16 +14519,18 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"RulesQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x121\n" +
-	"\x06groups\x18\x02 \x01(\v2\x19.raftboard.v1.GroupsQueryR\x06groups\"e\n" +
+	"\x06groups\x18\x02 \x01(\v2\x19.raftboard.v1.GroupsQueryR\x06groups\"\x7f\n" +
 	"\vGroupsQuery\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05spent\x18\x04 \x01(\bR\x05spent\"O\n" +
+	"\x05spent\x18\x04 \x01(\bR\x05spent\x12\x18\n" +
+	"\awaiting\x18\x05 \x01(\bR\awaiting\"e\n" +
 	"\n" +
 	"GroupsPage\x12-\n" +
 	"\x06groups\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x06groups\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\x8a\x01\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\x12\x14\n" +
+	"\x05total\x18\x03 \x01(\x04R\x05total\"\x8a\x01\n" +
 	"\vRulesAnswer\x12+\n" +
 	"\x05rules\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\x12\x1c\n" +
 	"\tversioned\x18\x02 \x01(\bR\tversioned\x120\n" +

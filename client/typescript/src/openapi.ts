@@ -2848,6 +2848,7 @@ export interface Answers {
     rev: number;
     groups: Rule[];
     next?: string;
+    total?: number;
   };
   /** GET /v1/boards/{board}/queues/groups/{group} */
   getQueueGroup: {

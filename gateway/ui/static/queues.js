@@ -10,6 +10,7 @@ import { age, flagBadges, html, toneOf } from "./widgets.js";
 /** @type {Status[]} */
 export const STATUSES = ["ready", "held", "delayed", "blocked", "parked", "cancelled", "done"];
 const FORECASTS_AT_ONCE = 32;
+const GROUPS_SHOWN = 5;
 
 /**
  * Returns an error handler that gives `nothing` if the pattern matches no queue.
@@ -44,7 +45,7 @@ async function loadQueues(get, session) {
     // A scope within one group has that group's row already.
     const hasRow = rules.some((rule) => rule.each_of === row.pattern);
     if (!hasRow && (row.rule?.each?.budgets || row.rule?.each?.overrides))
-      row.spentGroups = (await get("queues/groups", { pattern: row.pattern, spent: true })).groups;
+      row.waitingGroups = await get("queues/groups", { pattern: row.pattern, waiting: true, limit: GROUPS_SHOWN });
   }
   // A token with a scope gets only the forecast for that scope. Each request takes its patterns out of this list.
   const patterns = scope ? [scope].filter((own) => rows.has(own)) : [...rows.keys()];

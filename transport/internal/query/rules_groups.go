@@ -15,6 +15,9 @@ import (
 const (
 	groupsPerPage, mostGroupsPerPage = 100, 1000
 
+	// A budget with a shorter window frees its group before a person could act.
+	longWindowMs = 3_600_000
+
 	// The answer about a queue names up to spentExamples groups whose budgets are spent. Workers ask for it often, so it looks at no
 	// more than spentSearched groups.
 	spentExamples, spentSearched = 3, 1000
@@ -35,9 +38,11 @@ func readGroups(b *state.Board, actor *boardpb.Actor, p state.Pattern, q *wirepb
 	page, names := &wirepb.GroupsPage{}, []string{q.Group}
 	if q.Group == "" {
 		limit := int(cmp.Or(q.Limit, groupsPerPage))
-		names = b.GroupNames(r, q.After, limit+1, func(name string) bool {
-			return (!q.Spent || b.HasSpentBudget(r, name)) && (b.Scope() == nil || b.Scope().Covers(p.OfGroup(name).String()))
-		})
+		if q.Waiting {
+			names, page.Total = waitingGroups(b, r, q.After, limit+1)
+		} else {
+			names = b.GroupNames(r, q.After, limit+1, func(name string) bool { return (!q.Spent || b.HasSpentBudget(r, name)) && seesGroup(b, r, name) })
+		}
 		if len(names) > limit {
 			names, page.Next = names[:limit], names[limit-1]
 		}
@@ -50,6 +55,24 @@ func readGroups(b *state.Board, actor *boardpb.Actor, p state.Pattern, q *wirepb
 	return page, nil
 }
 
+func seesGroup(b *state.Board, r state.RuleState, name string) bool {
+	return b.Scope() == nil || b.Scope().Covers(boardpb.PatternOfGroup(r.Pattern, name))
+}
+
+// waitingGroups lists the first groups after a name whose items may wait long for a budget, and counts all such groups.
+func waitingGroups(b *state.Board, r state.RuleState, after string, limit int) (names []string, total uint64) {
+	for name := range b.GroupsOutOfBudget(r, longWindowMs) {
+		if !seesGroup(b, r, name) {
+			continue
+		}
+		total++
+		if name > after && len(names) < limit {
+			names = append(names, name)
+		}
+	}
+	return names, total
+}
+
 func checkGroups(b *state.Board, actor *boardpb.Actor, p state.Pattern, q *wirepb.GroupsQuery) *boardpb.Result {
 	switch refused := board.CheckGroupsOf(p); {
 	case refused != nil:
@@ -58,8 +81,8 @@ func checkGroups(b *state.Board, actor *boardpb.Actor, p state.Pattern, q *wirep
 		return refusal.BadField("limit", fmt.Sprintf("limit %d: a page has at most %d groups", q.Limit, mostGroupsPerPage), "ask for the next page with after")
 	case q.Group == "":
 		return nil
-	case q.After != "" || q.Spent:
-		return refusal.BadField("group", "after and spent choose among all groups", "leave them out to ask about one group")
+	case q.After != "" || q.Spent || q.Waiting:
+		return refusal.BadField("group", "after, spent and waiting choose among all groups", "leave them out to ask about one group")
 	}
 	if refused := board.CheckGroup(p, q.Group); refused != nil {
 		return refused

@@ -13,20 +13,23 @@ const COLUMNS = [
   ["Action", groupActions, "action"],
 ];
 
+/** @type {Record<string, string>} */
+const NONE = { spent: "No group has spent its budget.", waiting: "No group's items wait long for a budget." };
+
 /** @param {Get} get @param {Record<string, string>} params @returns {Promise<{groups: Rule[], next?: string}>} */
 async function loadGroups(get, { groups: pattern, group, after, only }) {
   if (group) return { groups: [await get(`queues/groups/${encodeURIComponent(group)}`, { pattern })] };
-  return get("queues/groups", { pattern, after, spent: only === "spent" || undefined });
+  return get("queues/groups", { pattern, after, spent: only === "spent" || undefined, waiting: only === "waiting" || undefined });
 }
 
 /** @param {{params: Record<string, string>}} props `params.groups` is the pattern of the rule. */
 export function Groups({ params }) {
   const { groups: pattern, group, after, only } = params;
   const page = useLive((get) => loadGroups(get, params), [pattern, group, after, only], { everyMs: 2000 });
-  const none = only === "spent" ? "No group has spent its budget." : "No group has ready or running items, limits of its own, or spending.";
+  const none = NONE[only] ?? "No group has ready or running items, limits of its own, or spending.";
   return card(
     `Groups of ${pattern}`,
-    html`${filters([["group", "Group", "acme"]])}${!group && tabs("only", ["", "spent"], only)}
+    html`${filters([["group", "Group", "acme"]])}${!group && tabs("only", ["", "spent", "waiting"], only)}
       ${show(page, ({ groups, next }) => html`<div class="roomy">${table(groups, (rule) => rule.pattern, COLUMNS, none)}</div>${pager("after", after, next)}`)}`,
     html`<a href=${href("queues")}>All queues</a>`,
   );

@@ -140,7 +140,7 @@ const linkToAll = (status, found) =>
  * @param {Conflict[]} conflicts
  * @param {Loaded<Trouble>} trouble
  * @param {Loaded<Answer<"listTriggers", "triggers">>} triggers
- * @param {Rule[]} budgets
+ * @param {ReturnType<typeof budgetsInNeed>} budgets
  * @param {Session} session
  */
 function needsYou({ stalled, parked, held, heldUp, outdated, lacking }, conflicts, trouble, triggers, budgets, session) {
@@ -153,8 +153,8 @@ function needsYou({ stalled, parked, held, heldUp, outdated, lacking }, conflict
   const stalls = triggers.data?.triggers.filter((t) => t.cause) ?? [];
   const overdue = triggers.data?.triggers.filter((t) => t.held_up) ?? [];
   const { backingOff = [], waits = [], stranded = [], unlisted = 0, unservedCount = 0, looping } = trouble.data ?? {};
-  const wholeLists = [asks.data?.mine ?? [], stalls, overdue, budgets, notes, backingOff, waits, stranded, quiet, conflicts];
-  const pagedCount = [stalled, parked, heldUp, outdated, lacking, looping].reduce((sum, found) => sum + (found?.total ?? 0), 0);
+  const wholeLists = [asks.data?.mine ?? [], stalls, overdue, notes, backingOff, waits, stranded, quiet, conflicts];
+  const pagedCount = [stalled, parked, heldUp, outdated, lacking, looping, budgets].reduce((sum, found) => sum + (found?.total ?? 0), 0);
   const count = wholeLists.flat().length + questionCount + pagedCount + unservedCount;
   const isLoaded = [questions, asks, trouble, triggers].every(({ data }) => data);
   const body = html`<div class="needs">
