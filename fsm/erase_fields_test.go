@@ -43,6 +43,7 @@ var textFates = map[fate]map[protoreflect.Name]string{
 		"Offer":        "result",
 		"Output":       "data",
 		"Previous":     "reason",
+		"QueueRule":    "reason",
 		"Retried":      "note",
 		"ReviewNote":   "note",
 		"StoredPiece":  "data",
@@ -70,7 +71,6 @@ var textFates = map[fate]map[protoreflect.Name]string{
 	isConfiguration: {
 		"BoardHead":      "settings",
 		"Pointer":        "name value",
-		"QueueRule":      "reason",
 		"Schedule":       "cron tz value",
 		"SnapshotHeader": "cluster",
 		"Job":            "cluster",
@@ -173,8 +173,8 @@ var textFates = map[fate]map[protoreflect.Name]string{
 
 // tablesWithText are the kinds of snapshot record that hold a field which an erasure must deal with. A new table may reuse a
 // message that textFates has already, and its records need code of their own all the same.
-const tablesWithText = `attempt_log audit awaited entry event file file_change firing follow_up fork_source invalidation item_review job
-	job_step kept lease past_phase phase phase_conflict phase_data phase_state piece posted restore_part spared stored_file upload wait`
+const tablesWithText = `attempt_log audit awaited entry event file file_change firing follow_up fork_source group_rule invalidation item_review job
+	job_step kept lease past_phase phase phase_conflict phase_data phase_state piece posted queue_rule restore_part spared stored_file upload wait`
 
 func nameOfField(d protoreflect.FieldDescriptor) string {
 	return string(d.ContainingMessage().Name()) + "." + string(d.Name())

@@ -263,7 +263,7 @@ func (w *eraseWalk) complete(key, lease, resultKey string) {
 
 // interfere is what an operator does.
 func (w *eraseWalk) interfere() {
-	switch key := w.item("ready", "blocked", "held"); w.dice.IntN(8) {
+	switch key := w.item("ready", "blocked", "held"); w.dice.IntN(10) {
 	case 0:
 		w.send("op cancel_items {items {pattern: %q} reason: %q}", key, w.marker(key))
 	case 1:
@@ -278,6 +278,10 @@ func (w *eraseWalk) interfere() {
 		w.send("delete %s", w.item("ready", "done"))
 	case 6:
 		w.sendWithLabel(key)
+	case 7, 8:
+		customer := w.customer()
+		rule := w.oneOf(`pattern: "jobs/%s/*"`, `pattern: "jobs/*/*" each: true group: %q`)
+		w.send("op queue_set {"+rule+" max_running: %d reason: %q}", customer, 5+w.dice.IntN(50), w.marker("jobs/"+customer+"/any"))
 	default:
 		w.now += 3000
 		w.sendCommand(tickCommand())

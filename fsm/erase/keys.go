@@ -85,6 +85,9 @@ func (e *eraser) visit(key string) (finished bool) {
 		return e.key(key, &e.tally.Purged)
 	case state.IndexOfWork:
 		return e.resultsOf(key)
+	case state.IndexOfRules:
+		e.x.EraseReasonOfRule(key)
+		return true
 	}
 	if e.x.Lease(key) != nil { // it was posted behind the cursor, and goes in the next pass
 		e.at.hasErased = true

@@ -63,7 +63,7 @@ func HasMatch(b *state.Board, p state.Pattern) (found bool) {
 		}
 	}
 	eachCopiedResult(b, p, func(string) { found = true })
-	return found
+	return found || !eachKey(b, state.IndexOfRules, p, func(string) bool { return false })
 }
 
 // eachKey visits the keys of an index that match, and tells whether it got through them.

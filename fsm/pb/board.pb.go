@@ -633,7 +633,7 @@ const (
 	Kind_KIND_ARCHIVE             Kind = 48 // messages were archived; key: their digest, reason: the desk
 	Kind_KIND_CANCEL              Kind = 49 // holder and to: who held the item
 	Kind_KIND_EDIT                Kind = 50 // reason: the fields that changed, and why; to: the new assignee
-	Kind_KIND_QUEUE_SET           Kind = 51 // key: the pattern; reason: what changed, and why
+	Kind_KIND_QUEUE_SET           Kind = 51 // key: the pattern of the rule or group; reason: what changed, and why
 	Kind_KIND_LOCK                Kind = 52 // key: that of the lock, which LockPath decodes; reason: the item that it is for
 	Kind_KIND_UNLOCK              Kind = 53 // for any cause; holder: whose lock it was
 	Kind_KIND_TRIGGER_ADD         Kind = 54 // key: the pattern of its items; reason: its name

@@ -170,15 +170,21 @@ func (x *Txn) blankedBlock(l *eventLog, old *eventBlock, ordinals []uint64) *eve
 	return next
 }
 
-// goneKeys lists the keys that match a pattern and have events but no record. hasText tells whether one of those events is
-// still to be blanked. The commit that removed a key does not count, or each erasure would leave a reason for another.
+// goneKeys lists the keys that match a pattern and have events but no record, and the patterns of changed rules that it covers.
+// hasText tells whether one of those events is still to be blanked. The commit that removed a key does not count, or each erasure
+// would leave a reason for another.
 func goneKeys(p Pattern, changes, notes *eventLog, exists func(key string) bool) (keys []string, hasText bool) {
 	isGone := map[string]bool{}
 	for _, l := range []*eventLog{changes, notes} {
 		var removalRev uint64
 		l.matchBack(p, func(ev *boardpb.Event) {
 			gone, known := isGone[ev.Key]
-			if !known {
+			switch {
+			case !gone && isRuleChangeUnder(p, ev):
+				key := strings.Clone(ev.Key)
+				gone, isGone[key] = true, true
+				keys = append(keys, key)
+			case !known:
 				key := strings.Clone(ev.Key)
 				gone = CheckKey(key) == "" && !exists(key) // the Key of an event may also be a pattern, a lock or a ref
 				isGone[key] = gone

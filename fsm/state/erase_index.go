@@ -22,6 +22,7 @@ const (
 	IndexOfWork                     // the items for which a version was written under another key
 	IndexOfWaits                    // the items of which a job has a record
 	IndexOfCauses                   // the items for whose results a trigger has posted an item, or still owes one
+	IndexOfRules                    // the queue rules and groups that have a reason; see erase_rules.go
 	KeyIndexes                      // their number
 )
 
@@ -70,6 +71,9 @@ func (b *Board) LastingWork(p Pattern, each func(Ref)) {
 func (x *Txn) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
 	x.s.budget.Spend(limits.ReadWork)
 	x.s.meter.spend(1)
+	if in == IndexOfRules {
+		return p.seekReason(x.firstRule, from)
+	}
 	from = max(from, p.Prefix())
 	var entry string
 	first := func(text string) bool { entry = text; return false }
@@ -91,6 +95,9 @@ func (x *Txn) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
 
 // Seek is that of a Txn, but without the items that triggers owe, for which a reader has no index.
 func (b *Board) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
+	if in == IndexOfRules {
+		return p.seekReason(b.firstRule, from)
+	}
 	from = max(from, p.Prefix())
 	var entry string
 	first := func(text string) bool { entry = text; return false }

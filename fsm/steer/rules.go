@@ -93,7 +93,7 @@ func ruleResult(x *state.Txn, op *boardpb.QueueSet, changes []string) *boardpb.R
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: &boardpb.Tally{}}
 	if len(changes) > 0 {
 		out.Tally.Changed = 1
-		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_QUEUE_SET, Surface: boardpb.Surface_SURFACE_BOARD, Key: op.Pattern,
+		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_QUEUE_SET, Surface: boardpb.Surface_SURFACE_BOARD, Key: op.PatternOfChange(),
 			Reason: board.Because(strings.Join(changes, ", "), op.Reason)})
 	}
 	return out

@@ -122,6 +122,7 @@ func (a *app) preview(ctx context.Context, b *client.Board, targets []string) er
 		a.console.Warn("and %d more", more)
 	}
 	a.noteWhatStays(found)
+	a.noteGroups(ctx, b, targets)
 	if a.backups {
 		a.console.WarnOfLoss("note: %s", effectOfBackups)
 	}
@@ -140,6 +141,7 @@ func (a *app) erase(ctx context.Context, b *client.Board, targets []string) erro
 	a.console.ShowProgress("")
 	if total.ScrubPoint > 0 { // a second run could no longer list what cites the records that are gone
 		a.noteWhatStays(total)
+		a.noteGroups(ctx, b, targets)
 	}
 	if !total.IsComplete {
 		if total.ScrubPoint > 0 {
