@@ -169,13 +169,13 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 		}
 	}()
 
+	w.start() // first, because it settles the pattern
 	endScope, err := w.beginScope()
 	if err != nil {
 		release()
 		return err
 	}
 	defer endScope()
-	w.start()
 	w.process = workerProcess(w.opts)
 
 	var slots, monitor sync.WaitGroup

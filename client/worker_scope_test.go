@@ -207,7 +207,9 @@ func TestAScopedJobGetsNoCopyOfAnotherGroupsRecord(t *testing.T) {
 		res, err := b.AddTrigger(ctx, &boardpb.TriggerAdd{Name: "check", On: "findings/**", Post: "jobs/acme/", Existing: true})
 		ok(t, "add the trigger", res, err)
 		var seen, warnings []string
-		if err := b.Work(ctx, scopedOptions(t), func(ctx context.Context, l *client.Lease) (client.Done, error) {
+		opts := scopedOptions(t)
+		opts.Pattern = "jobs/*/" // the scope is checked with the pattern that this stands for
+		if err := b.Work(ctx, opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
 			input, err := l.Input(ctx)
 			seen, warnings = append(seen, string(input), string(l.Value())), append(warnings, l.ScopeWarning())
 			return client.Done{}, err

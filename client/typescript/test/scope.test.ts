@@ -141,9 +141,10 @@ describe("scoped jobs", { timeout: 120_000 }, () => {
       await operator.request("POST", `append/studies/${group}/file`, { query: { envelope: true }, body: { value: "a file", attachments } });
     }
     const seen: Record<string, unknown> = {};
-    const job = ({ input, grant }: Job<{ key: string; value?: string; withheld?: true }>) => {
+    const job = ({ input, grant }: Job) => {
       assert.doesNotMatch(JSON.stringify(grant), /of bolt/);
-      seen[input.key] = input.value ?? input.withheld;
+      const { key, value, withheld } = input as { key: string; value?: string; withheld?: true };
+      seen[key] = value ?? withheld;
     };
     await assert.rejects(work(worker, job), /needs the files of studies\/bolt\/file, which its scope/);
     assert.deepEqual(seen, { "studies/acme/plan": "the plan of acme", "studies/acme/file": "a file", "studies/bolt/plan": true });
