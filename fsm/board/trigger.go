@@ -90,7 +90,11 @@ func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
 	case o.IfVersion != nil:
 		return bad("if_version", "give it only to pause or resume a schedule")
 	case why != "":
-		return bad("post", "%+q cannot begin a key, as claims/verify/ does: %s", clip(o.Post), why)
+		r := bad("post", "%+q cannot begin a key, as claims/verify/ does: %s", clip(o.Post), why)
+		if strings.Contains(o.Post, boardpb.GroupWord) || strings.Contains(o.Post, "*/") {
+			r.Hint = "a trigger posts to one fixed queue; let that queue's job post each input on to the group in its key"
+		}
+		return r
 	case o.Event < 0 || o.Event > scheduleEvent:
 		return bad("event", "%d is none of write, done, parked, invalidated, question, stalled and schedule", o.Event)
 	case o.StalledForMs != 0 && (o.Event != stalledEvent || !isStallTime(o.StalledForMs)):
