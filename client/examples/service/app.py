@@ -42,4 +42,8 @@ async def follow(
         events = await board.follow(f"jobs/{customer}/runs/{run}", after=last_event_id, children=True)
     except raftboard.NotFound:
         raise HTTPException(404, "there is no such run") from None
+    except raftboard.Error as error:
+        if error.code != "bad_request":
+            raise
+        raise HTTPException(400, "Last-Event-ID is no event of this run") from None
     return StreamingResponse((event.sse() async for event in events), media_type="text/event-stream")

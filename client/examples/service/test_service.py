@@ -47,6 +47,7 @@ async def test_a_reader_gets_the_text_of_the_report(board, web):
     assert text == events[-1]["result"]
     assert text.endswith("Tides are rising.\nRents are rising.")
     assert web.get(f"/runs/{run}", headers={"Customer": "zenith"}).status_code == 404
+    assert web.get(f"/runs/{run}", headers=ACME | {"Last-Event-ID": "junk"}).status_code == 400
 
 
 async def test_a_spent_budget_stops_only_its_customer(board, web):
