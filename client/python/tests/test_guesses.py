@@ -118,7 +118,7 @@ def test_a_mistaken_name_or_argument_names_ours(prompt):
         "board.post_all([('a', 1)])": "raftboard.Item(key, value)",
         "board.work('a', function, retries=3)": "max_attempts=",
         "board.work('a', function, ride_out=3)": "pass retry_for=",
-        "board.work('a')": "work(pattern, function, *, concurrency=1,",
+        "board.work('a')": "work(pattern, function, *, input=None, scope=None, concurrency=1,",
         "board.ask('ann', 'Now?', wait=None)": "wait=30",
         "raftboard.connect(host='localhost')": "url=",
         "raftboard.Client()": "raftboard.connect()",
