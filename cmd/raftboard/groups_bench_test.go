@@ -142,7 +142,10 @@ func (s *steeringBench) claimBehindGroups(groups, claimsPerRound int) {
 	s.expectCounts(held, "claims/held-*/*", &boardpb.NamespaceCounts{Ready: uint64(groups), Parked: uint64(groups)})
 	change := func(unit string, rate *boardpb.Rate) {
 		began := time.Now()
-		s.setRule(held, &boardpb.QueueSet{Pattern: groupedItems, Each: true, Rate: rate, MaxRunning: new(uint32(1))})
+		op := &boardpb.QueueSet{Pattern: groupedItems, Each: true, Rate: rate, MaxRunning: new(uint32(1))}
+		s.setRule(held, op)
+		_, err := held.SetQueue(ctx, op) // the repeat changes nothing, and waits until the change has reached all groups
+		s.check(err)
 		figures.add(unit, time.Since(began).Seconds()*1000)
 	}
 	change("raise-ms", &boardpb.Rate{Count: 2, PerMs: day})

@@ -108,6 +108,7 @@ var Actions = map[string]Action{
 	"queue-group-budget": {"queue limit", "$1 --each --group $2 --budget $3", onBoard, `POST /queues with {"pattern":$1,"each":true,"group":$2,"budget":$3}`},
 	"queue-group-reset":  {"queue limit", "$1 --each --group $2 --reset $3", onBoard, `POST /queues with {"pattern":$1,"each":true,"group":$2,"reset":$3}`},
 	"queue-inherit":      {"queue limit", "$1 --each --group $2 --inherit", onBoard, `POST /queues with {"pattern":$1,"each":true,"group":$2,"inherit":true}`},
+	"queue-spent-groups": {"queue list", "$1 --each --spent", readsBoard, "GET /queues/groups?pattern=$1&spent=true"},
 	"queue-per-job":      {"queue limit", "$1 --per-job $2", onBoard, `POST /queues with {"pattern":$1,"per_job":$2}`},
 	"queue-open":         {"queue open", "$1", onBoard, `POST /queues with {"pattern":$1,"open":true}`},
 	"queue-finish":       {"queue finish", "$1", onBoard, `POST /queues with {"pattern":$1,"open":false}`},

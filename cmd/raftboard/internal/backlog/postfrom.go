@@ -195,7 +195,11 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 	// The notes are deferred, so that they come after the main output.
 	defer a.noteDoneOnlyInFile(ctx, b, list)
 	if list.Len() > 0 {
-		defer func() { a.notePaused(a.rulesForNote(ctx, list.keys.String()), list.all()) }()
+		defer func() {
+			rules := a.rulesForNote(ctx, list.keys.String())
+			a.notePaused(rules, list.all())
+			a.noteWaitingGroups(ctx, rules, list.all())
+		}()
 	}
 	if f.post.DryRun {
 		return a.printBacklog(list)

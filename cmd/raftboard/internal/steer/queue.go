@@ -152,8 +152,10 @@ func (a *app) noteSlowStart(c ruleChange) {
 		switch {
 		case start == "" || told[s.Budget.Name]:
 			continue
-		case c.op.Each:
-			a.console.Warn("note: in each group, %s; to start more at once, add --per-job %s", start, estimate)
+		case c.op.Group != "":
+			a.console.Warn("note: %s; to start more at once, add --per-job %s", start, estimate)
+		case c.op.Each: // the default never learns a price, but each group does
+			a.console.Warn("note: in a group that has run no job yet, %s; to start more at once, add --per-job %s", start, estimate)
 		default:
 			a.console.Suggest("note: $start; to start more at once, give an estimate: {queue-per-job $pattern $estimate}", start, rule.Pattern, estimate)
 		}
