@@ -98,6 +98,29 @@ func TestWhoHasNoIdempotencyKeysLeftEndsTheWorkItHolds(t *testing.T) {
 	})
 }
 
+func TestALaneForWhichTheBoardHasNoRoomHidesNoOther(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		c := dial(t, cluster, "w1", cluster.Addrs()...)
+		write := func() (*boardpb.Result, error) {
+			return c.Board("default").Append(t.Context(), "facts/w1", []byte("1"), client.AppendOptions{})
+		}
+		res, err := write()
+		ok(t, "the write that makes a lane", res, err)
+		useUpKeys(t, c.Board("default"))
+		_, releaseKnown := c.ReserveKey()
+		_, releaseNew := c.ReserveKey()
+		releaseKnown()
+		releaseNew()
+		if _, err := write(); !errors.Is(err, client.ErrLimitKeys) {
+			t.Fatalf("a write in the new lane: %v", err)
+		}
+		res, err = write()
+		ok(t, "the next write", res, err)
+	})
+}
+
 // useUpKeys takes all idempotency keys of the caller, also those that a board keeps back for the lanes of clients.
 func useUpKeys(t *testing.T, b *client.Board) {
 	concurrently(t, 100, 2*state.IdemPerPrincipal, func(i int) error {

@@ -27,6 +27,7 @@ type lane struct {
 	// unanswered is set for good once a request got no answer. That request may still arrive, and
 	// only the lane's record on the board keeps it from running.
 	unanswered bool
+	isRefused  bool            // the board had no room for it at its last use
 	crowded    map[string]bool // the boards that hold many keys, and have asked the client to free this lane when the client closes
 }
 
@@ -59,12 +60,17 @@ func (c *Client) ReserveKey() (key string, release func()) {
 		ls.byName[l.name] = l
 	}
 	l.counter++
+	l.isRefused = false
 	digits := strconv.FormatUint(l.counter, 16)
 	key = l.name + strings.Repeat("0", counterDigits-len(digits)) + digits
 	return key, sync.OnceFunc(func() {
 		ls.mu.Lock()
 		defer ls.mu.Unlock()
-		ls.free = append(ls.free, l)
+		if l.isRefused { // as the next to be used, it would hide the lanes for which the board has room
+			ls.free = slices.Insert(ls.free, 0, l)
+		} else {
+			ls.free = append(ls.free, l)
+		}
 	})
 }
 
@@ -101,8 +107,8 @@ func (c *Client) assignKey(ctx context.Context, cmd *boardpb.Command) (release f
 func (ls *lanes) record(cmd *boardpb.Command, res *boardpb.Result, lost bool) {
 	lost = lost || res.GetProposed() == boardpb.Proposed_PROPOSED_UNKNOWN
 	key := cmd.GetIdempotencyKey()
-	// There is something to note only if the outcome is unknown, or if the board asks for the lane to be freed.
-	hasNews := lost || res.GetForgetLane()
+	isRefused := res.GetCode() == boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS
+	hasNews := lost || isRefused || res.GetForgetLane()
 	if !hasNews || len(key) < counterDigits {
 		return
 	}
@@ -112,6 +118,8 @@ func (ls *lanes) record(cmd *boardpb.Command, res *boardpb.Result, lost bool) {
 	case l == nil: // the caller has chosen the key
 	case lost:
 		l.unanswered = true
+	case isRefused:
+		l.isRefused = true
 	default:
 		l.crowded[cmd.Board] = true
 	}

@@ -3,6 +3,7 @@
 import asyncio
 import gc
 import json
+import re
 import subprocess
 import sys
 import threading
@@ -240,15 +241,44 @@ def test_a_step_that_is_stored_from_its_kept_value_has_a_gap(board, run, configu
     assert (with_gaps(board.follow(run)), board.result(run)) == ({"draft": "?"}, 5000)
 
 
-def test_pieces_wait_while_the_board_has_no_idempotency_key_left(board, run, relay):
+def no_key_left():
     refusal = json.dumps({"code": "limit_idempotency_keys", "status": 429, "retry_after_ms": 3_600_000}).encode()
-    head = b"HTTP/1.1 429 Too Many Requests\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n"
+    head = b"HTTP/1.1 429 Too Many Requests\r\nContent-Type: application/problem+json\r\nContent-Length: %d\r\n\r\n"
+    return head % len(refusal) + refusal
+
+
+def test_pieces_wait_while_the_board_has_no_idempotency_key_left(board, run, relay):
     with relay.board.claim(run) as lease:
         relay.own_answers_for = b"once"
-        relay.own_answers += [head % len(refusal) + refusal] * 3
+        relay.own_answers += [no_key_left()] * 3
         lease.step("draft", lease.emit, "once")
         lease.complete()
     assert (texts(board.follow(run)), relay.own_answers) == ({"draft": "once"}, [])
+
+
+def test_a_lane_for_which_the_board_has_no_room_hides_no_other(board, run, relay):
+    def write_in_another_lane(request):
+        if b"facts/a" in request and not relay.own_answers_for:
+            relay.own_answers_for = re.search(rb"lane:\w+:", request)[0]
+            relay.board.append("facts/b", 1)
+        return True
+
+    with relay.board.claim(run) as lease:
+        relay.on_answer = write_in_another_lane
+        relay.board.append("facts/a", 1)
+        relay.own_answers += [no_key_left()] * 4
+        lease.step("draft", lease.emit, "once")
+        lease.complete()
+    assert (texts(board.follow(run)), len(relay.own_answers)) == ({"draft": "once"}, 3)
+
+
+def test_a_worker_whose_waits_get_no_idempotency_key_ends_with_its_queue(board, run, relay, monkeypatch):
+    monkeypatch.setattr("raftboard._worker.STOP_POLL", 1)  # A refusal takes less.
+    relay.own_answers_for = b'"wait_ms"'
+    relay.own_answers += [no_key_left()] * 4
+    relay.board.work("claims/*", lambda lease: lease.emit("once"), until_empty=True)
+    assert texts(board.follow(run)) == {"": "once"}
+    assert relay.own_answers
 
 
 def test_pieces_that_a_proxy_refuses_leave_a_gap(board, run, relay):

@@ -80,8 +80,9 @@ export class Claimer {
     const askedAt = now();
     const part = { loop, claim: slot.size, slot: slot.number };
     // Draining aborts only a long poll. Any other aborted claim could still take effect after the loop was cleaned up.
+    // A long poll needs an idempotency key more than a plain claim, with which the slot begins again after an error.
     const { claims: grants = [], no_more: noMore = {} } = await (waitMs
-      ? this.sync.sendAlone(part, { waitMs, signal: this.draining, persists: () => true })
+      ? this.sync.sendAlone(part, { waitMs, signal: this.draining, persists: () => true, hasWayWithFewerKeys: true })
       : this.sync.send(part, () => !this.draining.aborted, loop));
     if (grants.length || !noMore.code) return { grants, noMore, askedAt };
     const refusal = this.sync.refusal(noMore);

@@ -2,8 +2,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { matcher } from "./backlog.js";
 import { failure, hasCode } from "./errors.js";
+import type { Lane } from "./lanes.js";
 import type { JobLease } from "./lease.js";
-import { type Call, type Lane, Session } from "./session.js";
+import { type Call, Session } from "./session.js";
 import type { Answer, WorkOptions } from "./types.js";
 
 /** The body of the requests that check a scope and that make a credential. */

@@ -5,6 +5,7 @@ import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "
 import { failure, hasCode, isRateLimit, RaftboardError, UNSCRUBBED } from "./errors.js";
 import { mayBeFromOlderNode, withCommandsForRoom, withDeclaration, withHint, withPatternCall } from "./hints.js";
 import { decode, encode } from "./json.js";
+import { HeldLane, type Lane } from "./lanes.js";
 import { Members } from "./members.js";
 import { backoff, now, pause, Semaphore } from "./time.js";
 import type { Answer, ConnectOptions, RequestOptions } from "./types.js";
@@ -47,19 +48,13 @@ export interface Call extends RequestOptions {
   whileArriving?: () => () => void;
   /** The answer is `{ stream, leaveNode }`. The caller closes the stream, and calls `leaveNode` if it breaks off. */
   streams?: boolean;
+  /** The caller has another way if the board has no idempotency key left, so that refusal is final. */
+  hasWayWithFewerKeys?: boolean;
   /** The credential of a scoped job, which takes the place of the client's, and the lanes that belong to it. */
   job?: { token: string; lanes: Lane[] };
 }
 
 export type Send = (method: string, path: string, call: Call) => Promise<Answer>;
-
-/** A series of idempotency keys that one call at a time uses. The board keeps only the newest, so a client never runs out. */
-export interface Lane {
-  name: string;
-  counter: number;
-  /** A request of this lane got no answer. If it arrives late, only the board's record of the lane stops it, so close keeps the lane. */
-  unanswered?: boolean;
-}
 
 /** For a clean-up or an extra read, which gives up soon, so that it cannot hold up a worker that stops. */
 export const BEST_EFFORT: Call = { timeoutMs: 3000, persists: () => false };
@@ -207,9 +202,8 @@ export class Session {
     if (mayCauseEvents && this.#startingWatches.size) await Promise.allSettled(this.#startingWatches);
     const run = async () => {
       const needsKey = method !== "GET" && call.idempotencyKey === undefined;
-      const lanes = call.job?.lanes ?? this.#lanes;
-      let lane = needsKey ? (lanes.pop() ?? { name: `lane:${randomName()}:`, counter: 0 }) : undefined;
-      const idempotencyKey = lane ? lane.name + (++lane.counter).toString(16).padStart(12, "0") : call.idempotencyKey;
+      let lane = needsKey ? new HeldLane(call.job?.lanes ?? this.#lanes) : undefined;
+      const idempotencyKey = lane ? lane.nextKey() : call.idempotencyKey;
       try {
         // This call may have queued for #inFlight. Its timeout starts at the cluster's latest answer to any call, if that came later.
         return await this.#tryNodes(method, path, { ...call, idempotencyKey, body }, Math.max(began, this.#answeredAt), lane);
@@ -219,7 +213,7 @@ export class Session {
         if (call.forModel && error instanceof RaftboardError && error.details.text) return error.details;
         throw error;
       } finally {
-        if (lane) lanes.push(lane);
+        lane?.release();
       }
     };
     try {
@@ -239,7 +233,7 @@ export class Session {
   }
 
   /** Tries the nodes in turn until one gives a final answer or the time is up. */
-  async #tryNodes(method: string, path: string, call: Call & { body?: Uint8Array }, began: number, lane?: Lane): Promise<Answer> {
+  async #tryNodes(method: string, path: string, call: Call & { body?: Uint8Array }, began: number, lane?: HeldLane): Promise<Answer> {
     const { body, signal, whileArriving, streams, busyMs = 0, timeoutMs = this.timeoutMs } = call;
     const { endpoints } = this.#members;
     const onBoard = !path.startsWith("/");
@@ -278,7 +272,10 @@ export class Session {
       }
 
       tries.noteFailure(endpoint, exchange, sentAt, cause);
-      if (lane) lane.unanswered ||= tries.inDoubt;
+      if (tries.inDoubt) lane?.noteUnanswered();
+      const lacksKey = !tries.inDoubt && hasCode(cause, "limit_idempotency_keys");
+      if (lacksKey && call.hasWayWithFewerKeys) throw cause;
+      const changesLane = lane && lacksKey;
       if (!(cause instanceof RaftboardError) || cause.details.code === "unauthenticated") this.access.reload();
       if (token !== this.access.token) continue; // The token has been replaced since this try, so the new one is tried at once.
       if (cause instanceof RaftboardError && this.#isFinal(cause, tries)) throw this.#finalError(cause, tries, call);
@@ -292,7 +289,9 @@ export class Session {
       }
       this.#warnOfOutage(tries, cause);
       const endsRound = tries.count % endpoints.length === 0;
-      if (limited || endsRound) await pause(askedPauseMs(cause, timeoutMs) + backoff(tries.count / endpoints.length - 1), signal);
+      const askedMs = changesLane ? 0 : askedPauseMs(cause, timeoutMs); // Another call may soon free a lane that the board knows.
+      if (limited || endsRound) await pause(askedMs + backoff(tries.count / endpoints.length - 1), signal);
+      if (changesLane) call.idempotencyKey = lane.change();
     }
   }
 

@@ -330,6 +330,40 @@ describe("emit and follow", { concurrency: true, timeout: 120_000 }, () => {
     });
   }
 
+  test("a lane for which the board has no room hides no other", async (t) => {
+    const { board, options } = await freshBoard(node);
+    const screen = await followed(board);
+    let refused: string | undefined;
+    let refusals = 0;
+    const relay = await startRelay(t, node, (route, _nth, _body, key) => {
+      const lane = key.slice(0, -12);
+      if (route === "emit") refused ??= lane;
+      return route === "emit" && lane === refused && ++refusals < 5 && "no key left";
+    });
+    const worker = await connect({ ...options, url: relay.url });
+    await Promise.all([1, 2, 3, 4].map((n) => worker.append("facts/a", n)));
+    await work(worker, (job) => job.step("draft", () => job.emit("once")));
+    await assertShows(board, screen, { draft: "once" });
+    assert.equal(refusals, 1);
+  });
+
+  test("a worker whose waits get no idempotency key asks without waiting", async (t) => {
+    const { options } = await freshBoard(node);
+    let refusals = 0;
+    let hasPolled = false;
+    const relay = await startRelay(t, node, (route, _nth, body) => {
+      const waits = route === "claims" && body.includes('"wait_ms"');
+      hasPolled ||= route === "claims" && !waits && refusals > 0;
+      return waits && ++refusals > 0 && "no key left";
+    });
+    const stop = new AbortController();
+    const working = (await connect({ ...options, url: relay.url })).work("claims/**", () => {}, { signal: stop.signal });
+    await until(() => refusals > 2);
+    stop.abort();
+    await working;
+    assert(hasPolled);
+  });
+
   test("pieces that a proxy refuses leave a gap", async (t) => {
     const { board, options } = await freshBoard(node);
     const screen = await followed(board);

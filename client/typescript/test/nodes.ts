@@ -100,10 +100,15 @@ function routesOf(url: string, body: Buffer): string[] {
   return parts.length ? [...new Set(routes)] : [route];
 }
 
-type Fault = "refuse" | "too large" | "lose" | "hang" | "damage" | "slow";
+type Fault = "refuse" | "too large" | "no key left" | "lose" | "hang" | "damage" | "slow";
 
-/** `fate` gets the route of each request, how often that has come, and the body. A slow answer takes three seconds. */
-export async function startRelay(t: TestContext, node: Node, fate: (route: string, nth: number, body: Buffer) => Fault | false) {
+/** It gets the route of each request, how often that has come, the body and the idempotency key. */
+type Fate = (route: string, nth: number, body: Buffer, key: string) => Fault | false;
+
+const NO_KEY_LEFT = JSON.stringify({ code: "limit_idempotency_keys", status: 429, retry_after_ms: 1 });
+
+/** A slow answer takes three seconds. */
+export async function startRelay(t: TestContext, node: Node, fate: Fate) {
   const seen: Record<string, number> = {};
   const open = new Set<object>(); // The streams of events that are open.
   const server = createServer(async (from, to) => {
@@ -112,7 +117,8 @@ export async function startRelay(t: TestContext, node: Node, fate: (route: strin
     if (!body) return;
     const routes = routesOf(from.url ?? "", body);
     for (const route of routes) seen[route] = (seen[route] ?? 0) + 1;
-    const fault = routes.map((route) => fate(route, seen[route] ?? 0, body)).find(Boolean);
+    const fault = routes.map((route) => fate(route, seen[route] ?? 0, body, `${from.headers["idempotency-key"] ?? ""}`)).find(Boolean);
+    if (fault === "no key left") return void to.writeHead(429, { "content-type": "application/problem+json" }).end(NO_KEY_LEFT);
     if (fault === "refuse" || fault === "too large") return void to.writeHead(fault === "refuse" ? 502 : 413).end();
     const onward = request(node.url + from.url, { method: from.method, headers: from.headers }, (answer) => {
       if (fault === "damage") answer.on("data", (chunk: Buffer) => chunk.reverse());

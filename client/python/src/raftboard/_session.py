@@ -240,16 +240,20 @@ class Session:
 
     async def _run_in_lane(self, call: "Call", lane: Lane) -> Object:
         """Run a call whose idempotency key comes from this lane, and then free the lane for the next call."""
-        reusable = True
+        reusable, is_refused = True, False
         try:
-            return await call.run()
+            answer = await call.run()
+            is_refused = answer.get("code") == "limit_idempotency_keys"
+            return answer
         except UnknownOutcome:
             reusable = False  # The caller may repeat this key, so it must stay the newest of its lane.
             raise
         finally:
             lane.crowded |= call.crowded
             lane.unanswered |= call.unanswered > 0
-            if reusable:
+            if is_refused:  # As the next to be used, it would hide the lanes for which the board has room.
+                self._free_lanes.insert(0, lane)
+            elif reusable:
                 self._free_lanes.append(lane)
 
     def credentials(self) -> dict[str, str]:

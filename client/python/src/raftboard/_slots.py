@@ -54,7 +54,12 @@ class SlotClaim(Claim):
 
     async def wait(self) -> None:
         """Wait for an item, at most for the time of one long request."""
-        await self._wait_and_start(now() + MAX_WAIT)
+        try:
+            await self._wait_and_start(now() + MAX_WAIT)
+        except RateLimited as error:
+            if error.code == "limit_idempotency_keys":  # Only during this call does a worker look for its queue's end.
+                await asyncio.sleep(MAX_PASSED_OVER_PAUSE)
+            raise
 
     async def pause(self) -> None:
         await asyncio.sleep(self._pause_after(0))
