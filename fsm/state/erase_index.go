@@ -72,7 +72,7 @@ func (x *Txn) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
 	x.s.budget.Spend(limits.ReadWork)
 	x.s.meter.spend(1)
 	if in == IndexOfRules {
-		return p.seekReason(x.firstRule, from)
+		return p.seekReason(x.firstRules, from)
 	}
 	from = max(from, p.Prefix())
 	var entry string
@@ -96,7 +96,7 @@ func (x *Txn) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
 // Seek is that of a Txn, but without the items that triggers owe, for which a reader has no index.
 func (b *Board) Seek(in KeyIndex, p Pattern, from string) (match, next string) {
 	if in == IndexOfRules {
-		return p.seekReason(b.firstRule, from)
+		return p.seekReason(b.firstRules, from)
 	}
 	from = max(from, p.Prefix())
 	var entry string

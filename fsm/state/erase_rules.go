@@ -18,23 +18,24 @@ func placeOfRule(id string) string { return strings.Replace(id, " ", ruleSeparat
 
 func ruleAtPlace(place string) (id string) { return strings.Replace(place, ruleSeparator, " ", 1) }
 
-// ruleFinder returns the first record of a table of rules from an id on, or nil.
-type ruleFinder func(table *plainTable[*boardpb.QueueRule], from string) *boardpb.QueueRule
+// ruleFinder returns the first rule and the first record of a group from an id on. Either may be nil.
+type ruleFinder func(from string) (rule, group *boardpb.QueueRule)
 
-func (x *Txn) firstRule(table *plainTable[*boardpb.QueueRule], from string) (first *boardpb.QueueRule) {
-	table.on(x.b).index.Ascend(from, func(_ string, rec *Record[*boardpb.QueueRule]) bool { first = rec.newest(); return false })
-	return first
+func (x *Txn) firstRules(from string) (rule, group *boardpb.QueueRule) {
+	ruleTable.on(x.b).index.Ascend(from, func(_ string, rec *Record[*boardpb.QueueRule]) bool { rule = rec.newest(); return false })
+	groupRuleTable.on(x.b).index.Ascend(from, func(_ string, rec *Record[*boardpb.QueueRule]) bool { group = rec.newest(); return false })
+	return rule, group
 }
 
-func (b *Board) firstRule(table *plainTable[*boardpb.QueueRule], from string) (first *boardpb.QueueRule) {
-	table.in(b.published).ascend(from, b.at, func(_ string, r *boardpb.QueueRule) bool { first = r; return false })
-	return first
+func (b *Board) firstRules(from string) (rule, group *boardpb.QueueRule) {
+	ruleTable.in(b.published).ascend(from, b.at, func(_ string, r *boardpb.QueueRule) bool { rule = r; return false })
+	groupRuleTable.in(b.published).ascend(from, b.at, func(_ string, r *boardpb.QueueRule) bool { group = r; return false })
+	return rule, group
 }
 
 // seekReason is Seek for IndexOfRules. An entry matches if it has a reason that an erasure of the pattern takes.
 func (p Pattern) seekReason(first ruleFinder, place string) (match, next string) {
-	from := ruleAtPlace(place)
-	rule, group := first(ruleTable, from), first(groupRuleTable, from)
+	rule, group := first(ruleAtPlace(place))
 	var id string
 	switch {
 	case group != nil && (rule == nil || idOfGroupRule(group) < rule.Pattern):
