@@ -30,9 +30,11 @@ describe("requests of a worker", { concurrency: 4, timeout: 60_000 }, () => {
   test("jobs that are ready together share a request, for steps and for results", async (t) => {
     const { board, options } = await freshBoard(node);
     await post(board, 16);
-    const stores: Buffer[] = []; // A step may also be looked up, which has no body.
+    // On a busy machine a request is sent again, with the same body. A step may also be looked up, which has no body.
+    const [stores, endings] = [new Set<string>(), new Set<string>()];
     const relay = await startRelay(t, node, (route, _, body) => {
-      if (route === "steps" && body.length) stores.push(body);
+      if (route === "steps" && body.length) stores.add(`${body}`);
+      if (route === "complete") endings.add(`${body}`);
       return false;
     });
     const [begun, stepped] = [meeting(16), meeting(16)];
@@ -42,7 +44,7 @@ describe("requests of a worker", { concurrency: 4, timeout: 60_000 }, () => {
       return value;
     };
     await (await connect({ ...options, url: relay.url })).work("claims/*", job, { ...once, concurrency: 16 });
-    assert.deepEqual([stores.length, relay.seen.complete], [1, 1]);
+    assert.deepEqual([stores.size, endings.size], [1, 1]);
     for (const row of await resultsOf(board)) assert.equal(row.result, row.input);
   });
 
