@@ -154,7 +154,21 @@ func (x *Txn) GroupRule(of *boardpb.QueueRule, name string) *boardpb.QueueRule {
 
 // groupRuleOfKey is GroupRule for the group of a key.
 func (x *Txn) groupRuleOfKey(r *ruleIndex, key string) *boardpb.QueueRule {
-	return x.GroupRule(x.Rule(r.pattern.text), r.nameIn(key))
+	of, name := x.Rule(r.pattern.text), r.nameIn(key)
+	if g := r.knownGroup(name); g != nil {
+		return groupRuleOf(of, name, x.storedRuleOf(g), x.T())
+	}
+	return x.GroupRule(of, name)
+}
+
+// storedRuleOf is storedGroupRule without a search, if the group has found its record before.
+func (x *Txn) storedRuleOf(g *turnGroup) *boardpb.QueueRule {
+	t := groupRuleTable.on(x.b)
+	if g.limits != nil && g.limits.live() {
+		t.last.key, t.last.record = g.id, g.limits
+	}
+	g.limits = t.find(g.id)
+	return x.storedGroupRule(g.id)
 }
 
 // PutGroupRule stages the rule of a group, or removes its record if it has nothing to remember.
@@ -198,7 +212,12 @@ func (x *Txn) changeGroupBudgets(index *ruleIndex, key string, change func(id st
 	if len(old.Budgets) == 0 {
 		return
 	}
-	id := idOfGroupRule(old)
+	var id string
+	if g := index.knownGroup(old.Group); g != nil {
+		id = g.id
+	} else {
+		id = idOfGroupRule(old)
+	}
 	r := withBudgets(old, func(s *boardpb.Spending) {
 		of := x.Rule(old.EachOf)
 		i := boardpb.BudgetIndex(of.Each.GetBudgets(), s.Budget)

@@ -28,14 +28,16 @@ func (x *Txn) holdOfGroup(g *turnGroup, running int32) groupHold {
 	if of.GetEach() == nil {
 		return groupOpen
 	}
-	return holdUnder(defaultsForHold(of.Each, g), x.storedGroupRule(g.id), running)
+	return holdUnder(defaultsForHold(of.Each, g), x.storedRuleOf(g), running)
 }
 
 // holdUnder is the hold of a group under some default limits. stored is its record, or nil.
 func holdUnder(each *boardpb.EachLimits, stored *boardpb.QueueRule, running int32) groupHold {
-	state := RuleState{QueueRule: each.AsRule(), Running: int(running)}
+	state := RuleState{Running: int(running)}
 	if stored != nil {
 		state.QueueRule = withDefaults(stored, each)
+	} else {
+		state.QueueRule = each.AsRule()
 	}
 	return kindOfHold(state.holdOnOneFreeKey())
 }

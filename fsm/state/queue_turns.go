@@ -38,6 +38,7 @@ type turnGroup struct {
 	lanes     []lane                      // one for each section that has built its lanes and has a ready item of the group
 	room      [1]lane                     // the array behind lanes while that has one element, so that a claim follows one pointer less
 	record    *summed[*boardpb.GroupTurn] // its stored record if known, so that a grant need not look it up
+	limits    *summed[*boardpb.QueueRule] // likewise that of its rule, which may have been dropped since
 }
 
 // standing is what decides when it is a group's turn.
@@ -68,15 +69,20 @@ func (r *ruleIndex) nameIn(key string) string { return segmentAt(key, r.groupAt)
 
 func (r *ruleIndex) groupOf(key string) *turnGroup { return r.groupNamed(r.nameIn(key)) }
 
-// groupNamed returns a group of a fair rule, which it makes if need be. r.recent caches the last answer.
-func (r *ruleIndex) groupNamed(name string) *turnGroup {
+// knownGroup returns a group of a fair rule, or nil if it has no ready or running item. r.recent caches the last answer.
+func (r *ruleIndex) knownGroup(name string) *turnGroup {
 	if r.recent == nil || r.recent.name() != name {
 		r.recent = r.groups[name]
-		if r.recent == nil {
-			r.recent = &turnGroup{id: groupID(r.pattern.text, name), rule: r}
-			r.recent.lanes = r.recent.room[:0]
-			r.groups[r.recent.name()] = r.recent
-		}
+	}
+	return r.recent
+}
+
+// groupNamed is knownGroup, but makes the group if need be.
+func (r *ruleIndex) groupNamed(name string) *turnGroup {
+	if r.knownGroup(name) == nil {
+		r.recent = &turnGroup{id: groupID(r.pattern.text, name), rule: r}
+		r.recent.lanes = r.recent.room[:0]
+		r.groups[r.recent.name()] = r.recent
 	}
 	return r.recent
 }
