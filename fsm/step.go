@@ -101,7 +101,7 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 	}
 	if rider != nil && m.state.HasBudgets(c.Board) { // the grants that the command causes must see what was spent
 		if spent := attemptinfo.OnlyCounts(rider); spent != nil {
-			m.report(c, spent)
+			m.state.AheadOfWholeReport(func() { m.report(c, spent) })
 		}
 	}
 	r := m.onBoardOrReportAgain(c)

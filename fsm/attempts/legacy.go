@@ -21,8 +21,8 @@ func failsWithoutEnd(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 // linksLeaveSharedLog tells whether a log does not record the other items whose reports link to it.
 func linksLeaveSharedLog(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 
-// countsAloneWriteLog tells whether a report with nothing but counts writes the log of a running attempt.
-func countsAloneWriteLog(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
+// countsAheadWriteLog tells whether the counts that come ahead of their whole report write the log of a running attempt.
+func countsAheadWriteLog(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 
 // sameCountsAreStoredAgain tells whether totals that have not changed rewrite the item's counts, which adds up its unlisted attempts.
 func sameCountsAreStoredAgain(x *state.Txn) bool { return !x.AtLevel(state.Level7) }

@@ -43,15 +43,10 @@ func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	}
 	// Under a budget, the counts of each job come ahead of its ending, and the whole report follows. One write of the log will do.
 	isRunning := p.EndedBy == boardpb.EndedBy_ENDED_BY_UNSPECIFIED
-	if !isRunning || !hasOnlyCounts(o) || countsAloneWriteLog(x) {
+	if !isRunning || !x.WholeReportFollows() || countsAheadWriteLog(x) {
 		storeLog(x, l, p, o)
 	}
 	return storeCounts(x, l, p, o)
-}
-
-func hasOnlyCounts(o *boardpb.AttemptReport) bool {
-	hasText := len(o.Output) > 0 || o.QuietMs > 0 || o.Progress != nil || o.SharesKey != ""
-	return len(o.Counts) > 0 && !hasText && !o.Last && !o.StdoutIsResult && !o.Rejected
 }
 
 func storeLog(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb.AttemptReport) {

@@ -39,6 +39,7 @@ type State struct {
 	preparation   *preparation    // of the job
 	forkSource    *published      // what the job forks
 	isScratch     bool
+	reportFollows bool              // see AheadOfWholeReport
 	touched       map[string]*board // since the last publication
 	shown         *boardMap         // what was last published of each board; Views hold copies
 	stale         []*board          // whose head changed since the last digest
