@@ -50,6 +50,9 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 	}
 	s.inheritFloors(b, src)
 	b.recount()
+	if !forksKeepNewestTurns(s) {
+		f.matchTurnsToItems()
+	}
 	s.boards[name] = b
 	s.sum = s.sum.plus(b.sum)
 	s.touch(b)

@@ -2,6 +2,8 @@ package state
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -11,8 +13,8 @@ import (
 // pattern has its first star: under jobs/**, the key jobs/a/1 is in the group a.
 //
 // A group has a stored record only while it has a ready item. The record says since when the group has been waiting: since its
-// last grant, or else since its first item became ready. Everything else is derived from the leases. A group without a record, as
-// in a fork of an earlier rev, counts as having waited longest.
+// last grant, or else since its first item became ready. Everything else is derived from the leases. In a fork of an earlier rev,
+// a group that no longer waits in the source counts as having waited longest.
 
 var turnTable = new(plainTable[*boardpb.GroupTurn]) // constant: the table, indexed by id
 
@@ -25,6 +27,28 @@ func (e *encoder) groupTurn(board string, v *boardpb.GroupTurn) Sum {
 
 func (f *forking) turns() {
 	turnTable.walk(f.then, func(v *boardpb.GroupTurn) bool { return f.carry("group_turn", v, 0) })
+}
+
+// matchTurnsToItems leaves a fork with a record for exactly those groups that have a ready item, because readers list the groups by their
+// records. The board keeps no history of those. It runs when the groups have been counted.
+func (f *forking) matchTurnsToItems() {
+	b, t := f.b, turnTable.on(f.b)
+	ruleTable.walk(f.then, func(rule *boardpb.QueueRule) bool {
+		r := b.rules.get(patternOf(rule))
+		for name := range namesIn(f.then, turnTable, RuleState{QueueRule: rule}, "") {
+			if g := r.groups[name]; g == nil || g.ready == 0 {
+				b.sum = b.sum.minus(t.drop(0, groupID(rule.Pattern, name)))
+			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(r.groups)) {
+			if g := r.groups[name]; g.ready > 0 && t.find(g.id) == nil {
+				v := &boardpb.GroupTurn{Id: g.id}
+				sum := f.s.enc.groupTurn(b.name, v)
+				b.sum = b.sum.plus(sum).minus(t.put(0, g.id, v, sum))
+			}
+		}
+		return true
+	})
 }
 
 // turnGroup is a group with ready or running items. A Txn changes it at once instead of staging the change, so that a claim in
