@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"raftboard/client"
-	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
@@ -24,8 +23,7 @@ func (a *app) noteWaitingGroups(ctx context.Context, rules *wirepb.RulesAnswer, 
 		}
 		page, _, _ := b.GroupsPage(ctx, pattern, &wirepb.GroupsQuery{Waiting: true}, client.ReadOptions{}) // without an answer there is no note
 		if page.GetNext() != "" || hasItemIn(page.GetGroups(), pattern, items) {
-			a.console.Suggest("note: in $groups of {word $pattern}, the items wait for a budget; to list them: {queue-spent-groups $pattern}",
-				cli.CountOf(page.Total, "group"), pattern)
+			a.console.NoteWaitingGroups(pattern, page.Total)
 		}
 	}
 }

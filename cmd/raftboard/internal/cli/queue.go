@@ -37,6 +37,12 @@ func (c *Console) BudgetStopText(rule *boardpb.QueueRule) string {
 	return c.Hint("has $spent, so its items do not start; to raise it: {queue-budget $pattern $budget}", budgettext.Spent(s), rule.Pattern, budgettext.Blank(s.Budget))
 }
 
+// NoteWaitingGroups says that the items of so many groups of a rule wait for a budget.
+func (c *Console) NoteWaitingGroups(pattern string, groups uint64) {
+	c.Suggest("note: in $groups of {word $pattern}, the items wait for a budget; to list them: {queue-spent-groups $pattern}",
+		CountOf(groups, "group"), pattern)
+}
+
 // StuckReason says why an item keeps its queue from finishing.
 func StuckReason(item *boardpb.Lease) string {
 	if marktext.Standing(item) != "" {

@@ -97,7 +97,22 @@ func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
 	}
 	slices.SortStableFunc(view.Table.Rows, func(x, y []render.Cell) int { return strings.Compare(x[0].Text, y[0].Text) })
 	view.SetList(append(jsonform.Rules(rev, rules), jsonform.Obj("queues", queues)...), "rules")
+	defer a.noteWaitingGroups(ctx, b, rules) // deferred, so that it comes after the table
 	return a.console.Out.Print(view)
+}
+
+// noteWaitingGroups mentions the spent budgets of groups that have no row. Other commands send the user here to see those.
+func (a *app) noteWaitingGroups(ctx context.Context, b *client.Board, rules []*wirepb.RuleRow) {
+	for _, row := range rules {
+		pattern := row.Rule.Pattern
+		if row.Rule.Each == nil || slices.ContainsFunc(rules, func(other *wirepb.RuleRow) bool { return other.Rule.EachOf == pattern }) {
+			continue
+		}
+		page, _, _ := b.GroupsPage(ctx, pattern, &wirepb.GroupsQuery{Waiting: true, Limit: 1}, a.remote.Reading()) // without an answer there is no note
+		if page.GetTotal() > 0 {
+			a.console.NoteWaitingGroups(pattern, page.Total)
+		}
+	}
 }
 
 func queueTable(first, empty string) *render.Table {

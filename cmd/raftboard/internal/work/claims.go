@@ -321,6 +321,11 @@ func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern str
 	if n.GetReady()+n.GetDelayed()+n.GetBlocked() > 0 {
 		a.console.Warn("unclaimed items: %d free, %d delayed, %d blocked; --free lists them", n.Ready, n.Delayed, n.Blocked)
 	}
+	for _, row := range answer.GetRules() {
+		if cause := row.HoldsBack; n.GetReady() > 0 && (cause == boardpb.FieldPaused || cause == boardpb.FieldBudget) {
+			a.console.Suggest("$held; {queue-list} shows it", cli.HeldBackText(cause, row.Rule.GetPattern()))
+		}
+	}
 	if len(found.GetRows()) > 0 {
 		a.console.Suggest("items that cannot land now: $count; {why $key} explains the first", found.Total, found.Rows[0].Key)
 	}
