@@ -207,7 +207,10 @@ func (s *service) until(what string, holds func() bool) {
 
 // ServeHTTP bills a call of the model, and passes it on.
 func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body)
+	body, err := io.ReadAll(r.Body)
+	if err != nil { // the worker was killed while it sent the prompt
+		return
+	}
 	customers := customersIn(string(body))
 	if len(customers) != 1 {
 		s.t.Errorf("a prompt names the customers %q: %.500s", customers, body)
