@@ -133,15 +133,6 @@ describe("requests of a worker", { concurrency: 4, timeout: 60_000 }, () => {
     for (const row of await resultsOf(board)) assert.deepEqual([row.attempts, row.sums], [1, { usd: 2 }]);
   });
 
-  test("leases outlast inputs that take longer to arrive", async (t) => {
-    const { board, options } = await freshBoard(node);
-    await post(board, 2, () => "x".repeat(20_000));
-    const relay = await startRelay(t, node, (route, nth) => ["claims", "complete"].includes(route) && nth === 1 && "slow");
-    const worker = await connect({ ...options, url: relay.url });
-    assert.equal((await worker.work("claims/*", (job) => job.attempt, { ...once, ttlMs: 2000 })).done, 2);
-    for (const row of await resultsOf(board)) assert.equal(row.result, 1);
-  });
-
   test("a job that always causes an outage is given back three times, and then fails", async (t) => {
     const { board, options } = await freshBoard(node);
     await post(board, 1);
@@ -217,4 +208,14 @@ describe("signals", { concurrency: 2, timeout: 60_000 }, () => {
     assert.deepEqual(await exit, [143, null]);
     assert.equal((await board.request("POST", "claims", { body: { key: "claims/0" } })).attempt, 1);
   });
+});
+
+// It runs alone, because the large requests of other tests can block this process for longer than its leases last.
+test("leases outlast inputs that take longer to arrive", { timeout: 60_000 }, async (t) => {
+  const { board, options } = await freshBoard(node);
+  await post(board, 2, () => "x".repeat(20_000));
+  const relay = await startRelay(t, node, (route, nth) => ["claims", "complete"].includes(route) && nth === 1 && "slow");
+  const worker = await connect({ ...options, url: relay.url });
+  assert.equal((await worker.work("claims/*", (job) => job.attempt, { ...once, ttlMs: 2000 })).done, 2);
+  for (const row of await resultsOf(board)) assert.equal(row.result, 1);
 });
