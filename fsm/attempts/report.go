@@ -171,7 +171,8 @@ func hasTotals(item *boardpb.ItemCounts, generation uint64, totals []*boardpb.Co
 	values := countsOfAttempt(item, generation).GetValues()
 	return !slices.ContainsFunc(totals, func(c *boardpb.Count) bool {
 		i := slices.Index(item.GetNames(), c.Name)
-		return c.Value == 0 || i < 0 || i >= len(values) || values[i] != c.Value
+		isStored := i >= 0 && i < len(values) && values[i] != 0
+		return !isStored || values[i] != c.Value
 	})
 }
 

@@ -52,7 +52,8 @@ func (c *followerCounts) add(entry string, n int) {
 
 // hasLineage tells whether an item, which may be nil, comes from anything. No rule reads a trace context, so that does not count.
 func hasLineage(l *boardpb.Lease) bool {
-	return l != nil && (len(l.Needs)+len(l.After) > 0 || l.Lineage != nil && !hasOnlyTrace(l.Lineage))
+	hasPrerequisites := len(l.GetNeeds())+len(l.GetAfter()) > 0
+	return hasPrerequisites || l.GetLineage() != nil && !hasOnlyTrace(l.Lineage)
 }
 
 // hasOnlyTrace compares sizes, so that it need not list the other fields.

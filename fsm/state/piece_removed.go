@@ -98,7 +98,8 @@ func (x *Txn) noteUnmarking(key, item string) {
 		return
 	}
 	job, child := x.Lease(key), x.Lease(item)
-	if job.GetPosted() && child.GetPosted() && child.ChildOf == leaseinfo.Adopted && !IsParent(job, child) {
+	wasAdopted := child.GetPosted() && child.ChildOf == leaseinfo.Adopted
+	if wasAdopted && job.GetPosted() && !IsParent(job, child) {
 		x.noteLeaving(x.ownRunCounts(job), child)
 	}
 }

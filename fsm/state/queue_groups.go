@@ -427,7 +427,7 @@ func isSoundGroupRule(r, of *boardpb.QueueRule) bool {
 
 // hasSoundEach checks the fields about groups in the rule of a pattern.
 func hasSoundEach(r *boardpb.QueueRule, p Pattern) bool {
-	if r.Group != "" || r.EachOf != "" || r.Own != nil || r.EachRev != 0 {
+	if hasFieldsOfGroup := r.Group != "" || r.EachOf != "" || r.Own != nil || r.EachRev != 0; hasFieldsOfGroup {
 		return false
 	}
 	return r.Each == nil || p.MayLimitEach() && areSoundDefaults(r.Each)

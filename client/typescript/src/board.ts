@@ -159,7 +159,8 @@ export class Board {
     const waits = path === "wait" || options.query?.after_rev !== undefined;
     const waitMs = Number(options.query?.wait_ms ?? (options.body as api.Answer)?.wait_ms ?? (waits ? LONGEST_WAIT_MS : 0));
     const namesTrace = Object.keys(options.headers ?? {}).some((name) => name.toLowerCase() === "traceparent");
-    const mayPost = path === "items" || path === "txn" || (method.toUpperCase() === "PUT" && path.startsWith("keys/"));
+    const writesKey = method.toUpperCase() === "PUT" && path.startsWith("keys/"); // A new key of a queue is an item.
+    const mayPost = path === "items" || path === "txn" || writesKey;
     const headers = { ...(mayPost && !namesTrace ? this.#trace() : undefined), ...options.headers };
     const call = { ...options, headers, waitMs, isAnyRoute: true };
     return this.#send<T>(method.toUpperCase(), path, call).catch((error) => rethrowWithMethod(error, path));
