@@ -121,39 +121,19 @@ func TestTheExampleWorkerReportsErrorsAndStopsInOrder(t *testing.T) {
 	}
 }
 
+// Each file in testdata/pasted names a page, and holds a regular expression for what the page prints.
 func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 	t.Parallel()
-	for page, want := range map[string]string{
-		"README.md":               `Everybody has every role`,
-		"docs/getting-started.md": ` complete +claims/usage.*\n2 items: 2 done\n.*retry claims/intro --status done`,
-		"docs/keys.md":            `draft is 22.*posted claims/intro.*created board apollo`,
-		"docs/steering.md":        `retried.*resumed claims/fr-\*`,
-		"docs/budgets.md":         `to usd=1`,
-		"docs/outages.md":         `done 3 `,
-		"docs/search.md":          `append findings/db.*invalidated findings/api@1`,
-		"docs/findings.md":        `appended 2 rows`,
-		"docs/triggers.md":        `done 1 `,
-		"docs/pipelines.md":       `3 files`,
-		"docs/waiting.md":         `waiting claims/sum`,
-		"docs/schedules.md":       `the schedule nightly is paused`,
-		"docs/steps.md":           `the step outline has run before`,
-		"docs/attempts.md":        `stopped 1 running item`,
-		"docs/follow.md":          `claims/story is done`,
-		"docs/attachments.md":     `done 1 `,
-		"docs/git.md":             `done 2 `,
-		"docs/phases.md":          `defined analysis`,
-		"docs/transcript.md":      `msg:2`,
-		"docs/files.md":           `not_seen`,
-		"docs/agents.md":          `findings/api@1 by scout`,
-		"docs/mcp.md":             `settings.local.json now has.*updated .mcp.json`,
-		"docs/backlog.md":         `cancelled 2 items.*purged 2 items`,
-		"docs/concepts.md":        `posted claims/fruit.*done 1 `,
-		"docs/queue.md":           `purged 5 items`,
-		"docs/workers.md":         `work exited with 4`,
-		"docs/erasure.md":         `would erase 2 records.*erased 2 records`,
-		"docs/locks.md":           `src/parser is locked by ann`,
-		"docs/messages.md":        `message 3 from bob.*sent message 4`,
-	} {
+	const dir = "cmd/raftboard/testdata/pasted/"
+	files, err := os.ReadDir("../../" + dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		page, want := strings.TrimSuffix(file.Name(), ".txt")+".md", strings.TrimSpace(repoFile(t, dir+file.Name()))
+		if page != "README.md" {
+			page = "docs/" + page
+		}
 		for _, shell := range []string{"sh", "zsh"} {
 			t.Run(page+"/"+shell, func(t *testing.T) {
 				t.Parallel()
