@@ -56,21 +56,6 @@ func (n *Node) newestSnapshotFrom(index uint64) (*raft.SnapshotMeta, error) {
 	return kept[0], nil
 }
 
-// removeIfSpare removes a snapshot that could not be read back, if another one and the log hold all that it does. Otherwise it
-// stays, because the read may have failed only this once.
-func (n *Node) removeIfSpare(id string, index uint64) error {
-	n.space.files.Lock() // or keepOneSnapshot could remove the other one
-	defer n.space.files.Unlock()
-	kept, err := n.snapshots.readable()
-	replacesIt := func(other *raft.SnapshotMeta) bool {
-		return other.ID != id && n.cuts.verify(other.ID) == nil && contiguous(n.cuts.inner, other.Index+1, index) == nil
-	}
-	if err != nil || !slices.ContainsFunc(kept, replacesIt) {
-		return err
-	}
-	return n.stores.Scrub.RemoveSnapshots([]string{id})
-}
-
 // keepOnlySnapshot removes all snapshots but one that was read back, and those that are newer. restored is the end of the
 // snapshot that the state came from when the scrub began.
 func (n *Node) keepOnlySnapshot(snapshot *raft.SnapshotMeta, restored *snapshotEnd) error {

@@ -22,6 +22,7 @@ func (n *Node) Snapshot(ctx context.Context) (r io.ReadCloser, index, term uint6
 				hint.New("take it at another node with --node, or use {board-snapshot}, which needs no space on the node"))
 		}
 	}
+	n.spareReadableSnapshots()
 	future := n.raft.Snapshot()
 	open := future.Open
 	if err := n.await(ctx, future); errors.Is(err, raft.ErrNothingNewToSnapshot) {

@@ -221,6 +221,7 @@ func (n *Node) takeSnapshot(trailing uint64) error {
 			n.log.Warn("the log behind a snapshot stays longer than it should", "error", err)
 		}
 	}
+	n.spareReadableSnapshots()
 	before := n.space.snapshotted.Load()
 	n.space.optionalSnapshot.Store(true)
 	err := errorOrAbandoned(n.raft.Snapshot(), n.raftEnded) // an error of the disk ends the goroutine that would answer
