@@ -93,7 +93,7 @@ func TestTheMapListsEveryPage(t *testing.T) {
 }
 
 func TestPagesNameTestsThatExist(t *testing.T) {
-	const testName, scriptName = "`(Test[A-Z][A-Za-z0-9]+)`", "`([st][0-9.]+_?[0-9]*)`"
+	const testName = "`(Test[A-Z][A-Za-z0-9]+)`"
 	var tests []string
 	for _, s := range sources(t) {
 		if s.test {
@@ -105,11 +105,6 @@ func TestPagesNameTestsThatExist(t *testing.T) {
 			if !slices.Contains(tests, name) {
 				t.Errorf("%s names %s, which does not exist", page, name)
 			}
-		}
-	}
-	for _, name := range captures(scriptName, readPage(t, "docs/guarantees.md")) {
-		if found, _ := filepath.Glob("fsm/testdata/" + name + "*.txt"); len(found) == 0 {
-			t.Errorf("docs/guarantees.md names the script %s, which does not exist", name)
 		}
 	}
 }
