@@ -24,8 +24,11 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// operationsPage is the table that these tests check. It is written by hand, and stands nowhere else.
-const operationsPage = "docs/interfaces.md"
+// operationsTable says how each interface offers each operation, so that none lacks one by accident. It is written by hand.
+//
+// Its first column has the names in gRPC. Methods belong to Board unless they name a type, and routes without /v1 are relative to
+// /v1/boards/{board}. Where an interface lacks an operation, its cell names a substitute after "use", or a reason from the first table.
+const operationsTable = "cmd/raftboard/testdata/interfaces.md"
 
 // An offer is what one interface really has.
 type offer struct {
@@ -71,7 +74,7 @@ func sourcesOf(t *testing.T, pattern string) string {
 // tableRows reads the rows of all tables whose first column has this heading.
 func tableRows(t *testing.T, heading string) (rows []operationRow) {
 	t.Helper()
-	for _, table := range submatches(`(?m)^\| `+heading+` \|.*\n\|-.*\n((?:\|.*\n)+)`, sourcesOf(t, operationsPage)) {
+	for _, table := range submatches(`(?m)^\| `+heading+` \|.*\n\|-.*\n((?:\|.*\n)+)`, sourcesOf(t, operationsTable)) {
 		for line := range strings.Lines(table) {
 			cells := strings.Split(strings.TrimSuffix(line[1:], "|\n"), "|")
 			for i := range cells {
@@ -267,19 +270,19 @@ func checkRowsCover(t *testing.T, rows []operationRow, protocol []string, column
 	t.Helper()
 	for _, row := range rows {
 		if len(row.cells) != columns {
-			t.Fatalf("%s: the row %s needs a cell for each of the %d interfaces", operationsPage, row.label, columns)
+			t.Fatalf("%s: the row %s needs a cell for each of the %d interfaces", operationsTable, row.label, columns)
 		}
 		for _, name := range row.names {
 			if i := slices.Index(protocol, name); i >= 0 {
 				protocol = slices.Delete(protocol, i, i+1)
 			} else {
-				t.Errorf("%s: %s is not in the protocol, or has two rows", operationsPage, name)
+				t.Errorf("%s: %s is not in the protocol, or has two rows", operationsTable, name)
 			}
 		}
 	}
 	for _, name := range protocol {
 		t.Errorf("%s has no row in %s. Add one that names its command, Go method, HTTP route, Python method and tool. "+
-			"Where it has none, write \"use `SUBSTITUTE`\" or one of the reasons at the top of that page.", name, operationsPage)
+			"Where it has none, write \"use `SUBSTITUTE`\" or one of the reasons at the top of that file.", name, operationsTable)
 	}
 }
 
@@ -288,10 +291,10 @@ func checkReason(t *testing.T, row operationRow, column, cell string) {
 	t.Helper()
 	const routeCell = 2
 	if !slices.ContainsFunc(tableRows(t, "reason"), func(r operationRow) bool { return r.label == cell && r.cells[0] != "" }) {
-		t.Errorf("%s: %s, column %s: %q is neither a name in backticks nor a reason that the page explains", operationsPage, row.label, column, cell)
+		t.Errorf("%s: %s, column %s: %q is neither a name in backticks nor a reason that the file explains", operationsTable, row.label, column, cell)
 	}
 	if cell == "*route*" && len(codeSpans(row.cells[routeCell])) == 0 || cell == "*none*" && len(codeSpans(strings.Join(row.cells, ""))) == 0 {
-		t.Errorf("%s: %s, column %s: the row lacks what %s tells the reader to use", operationsPage, row.label, column, cell)
+		t.Errorf("%s: %s, column %s: the row lacks what %s tells the reader to use", operationsTable, row.label, column, cell)
 	}
 }
 
@@ -308,13 +311,13 @@ func TestEveryOperationIsInEachInterfaceOrHasAReason(t *testing.T) {
 			for _, name := range names {
 				named[name] = named[name] || !strings.HasPrefix(row.cells[i], "use ")
 				if _, exists := o.options[name]; !exists {
-					t.Errorf("%s: %s, column %s: %s does not exist, or is deprecated", operationsPage, row.label, o.column, name)
+					t.Errorf("%s: %s, column %s: %s does not exist, or is deprecated", operationsTable, row.label, o.column, name)
 				}
 			}
 		}
 		for _, name := range o.needRow {
 			if !named[name] {
-				t.Errorf("%s: add %s to the column %s, in the row of its operation", operationsPage, name, o.column)
+				t.Errorf("%s: add %s to the column %s, in the row of its operation", operationsTable, name, o.column)
 			}
 		}
 	}
@@ -351,7 +354,7 @@ func checkOption(t *testing.T, row operationRow, column int, o offer, field stri
 	}
 	for _, name := range names {
 		if _, exists := o.options[name]; substitute && !exists || !substitute && !slices.Contains(taken, name) {
-			t.Errorf("%s: %s, column %s: %s does not exist there", operationsPage, row.label, o.column, name)
+			t.Errorf("%s: %s, column %s: %s does not exist there", operationsTable, row.label, o.column, name)
 		}
 	}
 	if len(names) > 0 && !substitute {
@@ -360,7 +363,7 @@ func checkOption(t *testing.T, row operationRow, column int, o offer, field stri
 	short := strings.TrimSuffix(field, "_ms")
 	for _, name := range []string{field, short, "--" + strings.ReplaceAll(short, "_", "-")} {
 		if slices.Contains(taken, name) {
-			t.Errorf("%s: %s, column %s: write %s, which exists", operationsPage, row.label, o.column, name)
+			t.Errorf("%s: %s, column %s: write %s, which exists", operationsTable, row.label, o.column, name)
 		}
 	}
 }
