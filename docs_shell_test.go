@@ -87,7 +87,7 @@ func pasteFaults(block string, onLinuxServer bool) (faults []string) {
 
 func TestEveryShellBlockCanBePastedOnAMac(t *testing.T) {
 	seen := 0
-	for _, page := range slices.Concat(pages(t), internalsPages(t), []string{"README.md"}) {
+	for _, page := range slices.Concat(pages(t), []string{"README.md"}) {
 		for _, block := range pastedBlocks(readPage(t, page)) {
 			seen++
 			for _, fault := range pasteFaults(block, filepath.Base(page) == "deploy.md") {

@@ -28,15 +28,6 @@ func pages(t *testing.T) []string {
 	return append(paths, "docs/internals/README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "jepsen/README.md", "cmd/raftboard/REFERENCE.md")
 }
 
-func internalsPages(t *testing.T) []string {
-	t.Helper()
-	paths, err := filepath.Glob("docs/internals/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return paths
-}
-
 // captures returns the first group of every match.
 func captures(pattern, text string) (all []string) {
 	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
@@ -60,7 +51,7 @@ func anchors(text string) (all []string) {
 }
 
 func TestLinksBetweenPagesResolve(t *testing.T) {
-	for _, page := range slices.Concat(pages(t), internalsPages(t), []string{"README.md"}) {
+	for _, page := range slices.Concat(pages(t), []string{"README.md"}) {
 		for _, link := range captures(`\]\(([^)\s]+)\)`, withoutCodeBlocks(readPage(t, page))) {
 			if strings.Contains(link, "://") {
 				continue

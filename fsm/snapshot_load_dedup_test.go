@@ -152,6 +152,8 @@ func heapsAroundLoading(t testing.TB, shape stateShape, n int) (built, loaded in
 	return built - none, loaded - none
 }
 
+// BenchmarkHeapAfterLoading compares the heap of a loaded state with that of the state that wrote its snapshot. The ratio should not
+// exceed 1. It is lower where equal values had arrived in separate commands.
 func BenchmarkHeapAfterLoading(b *testing.B) {
 	for _, shape := range stateShapes() {
 		b.Run(shape.name, func(b *testing.B) {

@@ -23,7 +23,7 @@
 // # Subjects
 //
 // Between raft and its stores and transport stand guards, each against one behaviour of the library.
-// docs/internals/guards.md explains their P numbers. Each subject names the files to read first.
+// Comments and tests cite them by P numbers. Each subject names the files to read first.
 //
 //   - Writes wait in a bounded queue and get board time (P9, P10, P35): propose.go, queue.go, clock.go.
 //   - A read waits until a majority has answered something that was sent later (P2, P6): read.go, fence.go.
@@ -51,7 +51,7 @@
 // So what helps most is that many commands share an entry (groupCommit).
 //
 // Applying is the largest part of the rest, and most of it waits for memory that is not in the cache. So
-// no Result, of 700 bytes, is made where nobody waits for it. docs/benchmarks.md has the shares.
+// no Result, of 700 bytes, is made where nobody waits for it.
 //
 // # The data directory
 //

@@ -15,7 +15,7 @@ import (
 )
 
 // A scrub removes from the data directory what the state no longer has. A snapshot alone does not: the text stays in the older
-// snapshots, and in the file to which the log is being written. docs/internals/scrub.md explains the order of the steps.
+// snapshots, and in the file to which the log is being written. Nothing goes before the snapshot that replaces it has been read back.
 
 // ScrubStep removes from one more place, such as an index or a cache on disk, all that the state no longer had at an entry.
 // The node has applied that entry, and its log and older snapshots are gone. An error fails the scrub, which is tried again,
@@ -130,7 +130,7 @@ func (n *Node) removeReplaced(through uint64, beforeRecoveries bool) error {
 	return n.closeRemovedSnapshots()
 }
 
-// beginScrub fixes the entry that a scrub covers, and separates the log up to it from what follows.
+// beginScrub fixes the entry that a scrub covers, and separates the log up to it from what follows, so that it can go as whole files.
 func (n *Node) beginScrub() error {
 	n.padLog()
 	view := n.fsm.View()
@@ -155,7 +155,7 @@ func (n *Node) makeRoomForScrub() error {
 	return nil
 }
 
-// finishScrub runs the further steps, and only then records how far the node is.
+// finishScrub runs the further steps, and only then records how far the node is. So a node that crashes earlier scrubs again.
 func (n *Node) finishScrub() error {
 	record := n.scrubber.cleared
 	for _, step := range n.cfg.ScrubSteps {

@@ -86,7 +86,7 @@ type keepingCopies struct{ node.ScrubStore }
 
 func (keepingCopies) RemoveCopies(bool) error { return fs.ErrPermission }
 
-// P21: such a failure may last for days.
+// Such a failure may last for days, in which one damaged snapshot must not cost the node its data.
 func TestAScrubThatFailsAfterItsCutStillLeavesTwoSnapshots(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs real agent hosts against a scripted model (docs/testing.md#real-agent-hosts). The tests need root, for namespaces.
+# Runs real agent hosts against a scripted model (go doc ./tools/e2e/hosts). The tests need root, for namespaces.
 #
 #   tools/hosts.sh install [HOST...]         fetches the hosts, and starts none
 #   tools/hosts.sh test [HOST...] [FLAGS]    FLAGS go to go test

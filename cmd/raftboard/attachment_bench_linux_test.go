@@ -24,6 +24,8 @@ var (
 	attachmentDir    = flag.String("attachment-dir", "", "where BenchmarkAttachments keeps its files and its directory store, if not on the disk of the nodes")
 )
 
+// BenchmarkAttachments moves a file to a store and back, in turn with rclone, which does not sync what it writes to a directory.
+// The part s3 runs under tools/s3.sh. A store in memory, with -attachment-dir /dev/shm and S3_DIR=/dev/shm, stands in for one on another machine.
 func BenchmarkAttachments(b *testing.B) {
 	b.Run("directory", func(b *testing.B) {
 		dir := dirForFiles(b)

@@ -10,6 +10,7 @@ import (
 )
 
 // BenchmarkDeletePattern times the two fastest commands that write many keys, and a delete of the same keys.
+// The goal is that deleting takes at most twice as long as writing.
 func BenchmarkDeletePattern(b *testing.B) {
 	s := startSteering(b, 1)
 	rows := []byte("id,text\n")

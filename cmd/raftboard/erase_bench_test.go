@@ -22,6 +22,7 @@ const (
 )
 
 // BenchmarkErasure shows on three node processes what an erasure costs, and what its scrub costs the other users.
+// The goals are that writes keep half their rate, and that a minute of erasures causes three scrubs at most.
 func BenchmarkErasure(b *testing.B) {
 	for _, records := range []int{25_000, 250_000} {
 		b.Run(fmt.Sprint(records), func(b *testing.B) {

@@ -22,6 +22,8 @@ var (
 	followSeconds = flag.Int("follow-seconds", 20, "how long each job of BenchmarkFollow emits")
 )
 
+// BenchmarkFollow times a piece from a job's Emit to its reader, which includes the time for which the worker holds it.
+// The goals are 50 ms for idle, and one core for all nodes in busy.
 func BenchmarkFollow(b *testing.B) {
 	binary, err := exec.LookPath("raftboard")
 	if err != nil {

@@ -29,6 +29,8 @@ var (
 
 // BenchmarkTeam shows on three node processes how soon a waiting agent hears of something, what idle agents cost
 // the nodes, and what a lock costs beside many others.
+// The agents run in this process and talk over pipes, so the figures leave out their hosts. The goals for 200 waiting agents
+// are a p99 under 100 ms, and 5 % of a core.
 func BenchmarkTeam(b *testing.B) {
 	if *teamAgents < 1 || *teamLocks < 1 || *teamRounds < 1 || *teamWindow <= 0 {
 		b.Fatal("-team-agents, -team-locks, -team-rounds and -team-window must be above 0")

@@ -96,6 +96,8 @@ func (g gitBench) land(name string, items, slots int, check string) (seconds flo
 	return seconds
 }
 
+// BenchmarkGit lands items that each add a file. The remote is local and the checks do no work, so the times are the best case.
+// In a small repository the ratio to bare Git is higher, because the worker's further Git commands take a fixed time.
 func BenchmarkGit(b *testing.B) {
 	b.Run("time", func(b *testing.B) { startGitBench(b).compareWithBareGit("") })
 	b.Run("time-checked", func(b *testing.B) { startGitBench(b).compareWithBareGit("true") })

@@ -64,6 +64,7 @@ func (c jobCluster) used() (cpu time.Duration, peakKiB int64, entries uint64) {
 	return cpu, peakKiB, entries
 }
 
+// BenchmarkLogs shows how soon a line reaches logs -f, and what logs cost a job that prints very much or nothing.
 func BenchmarkLogs(b *testing.B) {
 	binary, err := exec.LookPath("raftboard")
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 // This file judges workers and their slots by their streaks of failures: who backs off, for how long, and whether a
 // healthier one could take an item. A slot runs one job of a worker at a time. A worker is named by one of its loops, which are
 // its sessions on the board. A ride-out is the time for which a failing worker holds back the last attempts of items, in the
-// hope that an outage ends. docs/internals/ride-out.md states the policy.
+// hope that an outage ends. doc.go states the policy.
 
 const (
 	firstPauseMs     = 1000

@@ -2,7 +2,7 @@
 //
 // It stores reports, and decides when a worker must leave an item to others or back off. The board makes these
 // decisions, and not each client, because only the board knows who else serves a queue and how they fare.
-// docs/internals/ride-out.md states that policy, and client/outage_test.go has the scenarios that it is tuned against.
+// client/outage_test.go has the scenarios that the policy is tuned against.
 //
 // The files use these words:
 //   - A slot runs one job of a worker at a time. It talks to the board through a loop, which is a session.
@@ -10,6 +10,14 @@
 //   - A probe is an item that a slot or a worker gets while it backs off, to find out whether it works again.
 //   - A ride-out is the time for which failing workers hold back last attempts, in the hope that an outage ends.
 //   - A worker rests when a job has asked it to pause, and drains when it is shutting down.
+//
+// The board only delays items and chooses who gets them, and never adds an attempt:
+//   - If a slot fails an item and succeeds right afterwards, the item is at fault, and its further failures make no slot back off.
+//   - A slot or a worker that fails five different items in a row backs off, and leaves last attempts to healthier slots.
+//   - A failed item waits for a worker that has not failed it, if possible on another host.
+//   - If the jobs of one item keep pausing their workers, other items go first.
+//
+// So while some of a worker's jobs succeed, its failures are blamed on the items, even if one of its providers is down.
 //
 // streak.go keeps the records, crew.go judges workers by them, and choice.go picks the item of a claim.
 //

@@ -56,7 +56,7 @@ func pieces(text string) (n int) {
 	return n
 }
 
-// TestHowFarACharacterBudgetIsFromTokens prints, with -v, what docs/benchmarks.md says of the
+// TestHowFarACharacterBudgetIsFromTokens prints, with -v, the size of the
 // budget's error: bytes and pieces bound the tokens of any byte-level tokenizer that splits
 // like this; which of them is near depends on its vocabulary.
 func TestHowFarACharacterBudgetIsFromTokens(t *testing.T) {

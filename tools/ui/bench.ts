@@ -1,5 +1,6 @@
 // Prints, for each screen, how long it takes to load with 100,000 items, and what an open tab costs the node.
 // A cell has the time to load, the node's CPU time for that in brackets, and then the tab's share of a core.
+// The goals are one second, and 5 % of a core beyond what the node uses without a tab. It needs Linux.
 // Usage: node bench.ts [PATTERN], where PATTERN chooses the screens.
 import { setTimeout } from "node:timers/promises";
 import { chromium, type Page } from "playwright-core";
