@@ -97,7 +97,7 @@ func TestTwoNightsWithTheCommandsOfTheOvernightPage(t *testing.T) {
 	t.Logf("the provider billed %d calls, and refused these: %v", len(n.provider.bill), n.provider.statuses)
 }
 
-// nights is a cluster, a provider and a chat, with the scripts of the overnight page in a directory.
+// nights is a cluster, a provider and a chat, with the scripts of "Leave it running overnight" in a directory.
 type nights struct {
 	*pageShell
 	page     struct{ ask, job, night, setUp, worker, notifier, morning, raise, planner, schedule string }
@@ -109,10 +109,11 @@ type nights struct {
 
 func newNights(t *testing.T) *nights {
 	n := &nights{cluster: launchTrio(t), notices: make(chan string, 100), workers: map[string]*background{}}
-	p, blocks := &n.page, shellBlocksOf(t, "docs/overnight.md")
+	// The page's blocks in sh come first, and are about other things.
+	p, blocks := &n.page, shellBlocksOf(t, "docs/outages.md")[strings.Count(repoFile(t, "docs/outages.md"), "```sh\n"):]
 	fields := []*string{&p.ask, &p.job, &p.night, &p.setUp, &p.worker, &p.notifier, &p.morning, &p.raise, &p.planner, &p.schedule}
 	if len(blocks) != len(fields) {
-		t.Fatalf("docs/overnight.md has %d blocks, but the test runs %d", len(blocks), len(fields))
+		t.Fatalf("docs/outages.md has %d blocks in bash, but the test runs %d", len(blocks), len(fields))
 	}
 	for i, field := range fields {
 		*field = strings.ReplaceAll(blocks[i], "--stalled-for 15m", "--stalled-for 30s")

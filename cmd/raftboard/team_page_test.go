@@ -36,7 +36,7 @@ func TestTheWorkerOfTheTeamPageParksNothingInAnOutageOfThirtySeconds(t *testing.
 		return blocks[at]
 	}
 	s.write("claude", agentInAnOutage)
-	s.write("metered.sh", block("docs/attempts.md", "total_cost_usd"))
+	s.write("metered.sh", block("docs/workers.md", "total_cost_usd"))
 	s.run(`git init -q --bare remote.git; git clone -q remote.git project; cd project
 		git config user.name Pat; git config user.email pat@example.com
 		echo test: >Makefile; git add Makefile; git commit -qm Start`)

@@ -2,11 +2,15 @@
 
 import asyncio
 import os
+import re
+import shutil
+import signal
 import subprocess
 import sys
 import threading
 import traceback
 from dataclasses import dataclass
+from pathlib import Path
 
 import pytest
 from cluster import ROOT
@@ -297,8 +301,31 @@ def test_it_needs_no_pytest_and_the_node_ends_with_a_killed_test(python_environm
     eventually(lambda: not any(tmp_path.iterdir()))  # The node deletes its data last of all.
 
 
+def service_blocks(language):
+    return re.findall(f"```{language}\n(.*?)```", (ROOT / "docs/service.md").read_text("utf-8"), re.DOTALL)
+
+
 def test_the_example_of_the_manual_passes(python_environment, tmp_path):
-    page = (ROOT / "docs/test-jobs.md").read_text("utf-8")
-    (tmp_path / "test_report.py").write_text(page.split("```python\n")[1].split("```")[0])
+    for name, code in zip(["reports.py", "test_reports.py"], service_blocks("python"), strict=True):
+        (tmp_path / name).write_text(code)
     command = [sys.executable, "-m", "pytest", "--disable-plugin-autoload"]
     assert "1 passed" in subprocess.check_output(command, cwd=tmp_path, env=python_environment, text=True)
+
+
+@needs_shell
+def test_the_service_of_the_manual_gets_its_approval(binary, python_environment, tmp_path):
+    (tmp_path / "reports.py").write_text(service_blocks("python")[0])
+    (tmp_path / "raftboard").symlink_to(Path(shutil.which(binary)).resolve())
+    (tmp_path / "python3").symlink_to(sys.executable)
+    [order] = service_blocks("bash")
+    command = ["sh", "-ec", service_blocks("sh")[0] + order + "wait"]
+    with private_board(any_key=False):
+        paths = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTHONPATH": python_environment["PYTHONPATH"]}
+        options = {"cwd": tmp_path, "env": os.environ | paths, "stdout": subprocess.PIPE, "text": True}
+        with subprocess.Popen(command, start_new_session=True, **options) as shell:
+            try:
+                out, _ = shell.communicate(timeout=90)
+            except subprocess.TimeoutExpired:
+                os.killpg(shell.pid, signal.SIGKILL)  # The page's loop and its worker would run for ever.
+                raise
+    assert re.search(r'^All about tides.*\{"text":"All about tides","approved":true\} +0\.02$', out, re.M | re.S), out

@@ -46,7 +46,7 @@ func (w *world) newRemote(files map[string]string) (path string) {
 func (w *world) newClone(remote string) *seat {
 	s := w.newSeat()
 	s.run("rm -rf .git && git clone -q file://" + remote + " .")
-	text, err := os.ReadFile("../../../docs/attempts.md")
+	text, err := os.ReadFile("../../../docs/workers.md")
 	check(w.t, err)
 	s.write("metered.sh", string(regexp.MustCompile("(?s)`metered.sh`:\n```bash\n(.*?)```").FindSubmatch(text)[1]))
 	return s

@@ -12,7 +12,7 @@ import (
 // Each answer of the scripted model costs two tokens.
 func TestTheManualsScriptCountsWhatAnAgentUses(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/attempts.md")
+	page, err := os.ReadFile("../../../docs/workers.md")
 	check(t, err)
 	blocks := regexp.MustCompile("(?s)```bash\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	claude, codex, _ := strings.Cut(strings.ReplaceAll(blocks[1][1], "--retry-for 30m", "--until-empty --max-attempts 1"), "\n")
