@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// teamPage is every block of commands in docs/team.md.
+// teamPage is every block of commands that the manual gives a team that changes code.
 type teamPage struct {
 	board, workers, lead, watch         string
 	invite, leadsMachine, claude, codex string
@@ -19,17 +19,26 @@ type teamPage struct {
 }
 
 func readTeamPage(t *testing.T) (p teamPage) {
-	text, err := os.ReadFile("../../../docs/team.md")
+	readSection(t, "mcp.md", "Watch and answer", &p.watch)
+	readSection(t, "mcp.md", "A team that changes code", &p.board, &p.workers, &p.lead)
+	readSection(t, "mcp.md", "On several machines", &p.invite, &p.leadsMachine, &p.claude, &p.codex)
+	readSection(t, "git.md", "Review and merge the branch", &p.follow, &p.review, &p.merge, &p.cleanUp)
+	return p
+}
+
+// readSection fills the fields with the blocks below a heading, and fails if one of those would not be run.
+func readSection(t *testing.T, page, heading string, fields ...*string) {
+	text, err := os.ReadFile("../../../docs/" + page)
 	check(t, err)
-	blocks := regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(string(text), -1)
-	fields := []*string{&p.board, &p.workers, &p.lead, &p.watch, &p.invite, &p.leadsMachine, &p.claude, &p.codex, &p.follow, &p.review, &p.merge, &p.cleanUp}
+	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	blocks := regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(section, -1)
 	if len(blocks) != len(fields) {
-		t.Fatalf("docs/team.md has %d blocks, but the tests run %d", len(blocks), len(fields))
+		t.Fatalf("%q in docs/%s has %d blocks, but the tests run %d", heading, page, len(blocks), len(fields))
 	}
 	for i, field := range fields {
 		*field = blocks[i][1]
 	}
-	return p
 }
 
 // newRemote makes a repository with these files and a Makefile for the page's check.
