@@ -116,3 +116,12 @@ func TestThePackageTakesTheSameSixCommands(t *testing.T) {
 	refuses(t, n.On("n1"), "systemctl stop raftboard; rm -r /var/lib/raftboard/*; systemctl start raftboard", "--join")
 	n.WantNoStringInLogs()
 }
+
+func TestThreeNodesRunOnOneMachine(t *testing.T) {
+	t.Parallel()
+	laptop := machines.New(t, "laptop").On("laptop")
+	// The nodes stay in the background, so their output must not hold the terminal open.
+	laptop.Run("{\n" + machines.Blocks(t, "docs/nodes.md", "Three nodes on one machine")[0] + "} &>>/var/lib/standins/journal")
+	laptop.Eventually("raftboard status | grep 'healthy.*3/3 voters'")
+	contains(t, laptop.Run("raftboard token whoami"), "orchestrator")
+}

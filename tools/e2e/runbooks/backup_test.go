@@ -11,6 +11,7 @@ import (
 
 func TestBackupAndRestore(t *testing.T) {
 	c := start(t, "docs/backup.md", "RAFTBOARD_BACKUP_EVERY=2s", "RAFTBOARD_BACKUP_KEEP=100")
+	c.wantText(c.follow("Backup, restore and forks"), "default")
 	c.follow("Take backups")
 	const asBackup = `curl -s -w '%{http_code}' --cacert ` + machines.ProfileAuthority + ` -H "Authorization: Bearer $(<backup.token)" `
 	c.wantText(c.Run(asBackup+"https://n1:8972/v1/tokens"), `"ann"`)
