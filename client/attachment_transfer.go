@@ -267,7 +267,7 @@ func (g *leg) broken(err error) error {
 	case len(st.Details()) > 0, st.Code() == codes.Unauthenticated, st.Code() == codes.PermissionDenied:
 		return refused
 	case st.Code() == codes.Unimplemented:
-		return refuseFile(boardpb.Code_CODE_NOT_ACTIVE, "upgrade the nodes; a proxy must pass /raftboard.v1.Attachments/ on to them (docs/proxy.md)",
+		return refuseFile(boardpb.Code_CODE_NOT_ACTIVE, "upgrade the nodes; a proxy must pass /raftboard.v1.Attachments/ on to them (docs/deploy.md)",
 			"%s does not offer attachments: %s", g.ep.addr, refused.Result.Message)
 	}
 	return unanswered(boardpb.Proposed_PROPOSED_NO, err, "%s", refused.Result.Message)

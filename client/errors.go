@@ -237,9 +237,9 @@ func remedy(cause error) string {
 	case errors.As(cause, &remote) && remote.Err.Error() == badCertificate.Error():
 		return "show a certificate of this cluster's authority (--cert, --key), or none"
 	case errors.As(cause, &remote) && remote.Err.Error() == noProtocol.Error():
-		return "this port does not speak HTTP/2: name a gRPC port, or turn on http2 in the proxy (docs/proxy.md)"
+		return "this port does not speak HTTP/2: name a gRPC port, or turn on http2 in the proxy (docs/deploy.md)"
 	case errors.As(cause, &remote) && remote.Err.Error() == badVersion.Error():
-		return "this port does not speak TLS 1.3: turn that on in the proxy (docs/proxy.md)"
+		return "this port does not speak TLS 1.3: turn that on in the proxy (docs/deploy.md)"
 	}
 	return ""
 }

@@ -85,7 +85,7 @@ func (a *app) login(ctx context.Context, login invite.Invitation) error {
 			Hint: cmp.Or(invite.ProxyStep(err), "check that the nodes run; if this machine reaches them at another address, add --endpoints HOST:PORT")}
 	}
 	if err != nil {
-		return exitcode.Usagef("check the address, or ask an operator for a new string; a proxy that ends TLS needs a token instead (docs/proxy.md)", "%v", err)
+		return exitcode.Usagef("check the address, or ask an operator for a new string; a proxy that ends TLS needs a token instead (docs/deploy.md)", "%v", err)
 	}
 	authorities := x509.NewCertPool()
 	authorities.AppendCertsFromPEM(bundle)
