@@ -24,7 +24,7 @@ func TestTheShellBlockOfTheReadmeEndsValid(t *testing.T) {
 			if !found {
 				t.Fatalf("this test cannot run %q: fence that block without a language", line)
 			}
-			if status, out, errs := faults(append(strings.Fields(arguments), "--dir", t.TempDir())...); status != 0 || !strings.Contains(out, " VALID") {
+			if status, out, errs := faults(append(strings.Fields(arguments), "--dir", t.TempDir())...); status != 0 || !strings.HasPrefix(out, "VALID ") {
 				t.Errorf("%s ended with %d:\n%s%s", line, status, out, errs)
 			}
 		}
