@@ -1,12 +1,19 @@
 package transport
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"time"
 
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
+	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/enroll"
 	"raftboard/transport/internal/peer"
 )
@@ -26,9 +33,53 @@ func (s *Server) adopt() error {
 		return &node.DirError{Dir: cfg.DataDir, What: "it holds the boards of raftboard dev, and a node can only join without data",
 			Hint: "join with an empty --data-dir, or found a cluster on this one with --init; " + moveBoardsHint}
 	}
-	cfg.Logger.Warn("adopting the data of raftboard dev; callers need a login from now on",
-		"hint", "tokens that anybody created under dev stay valid, so check raftboard token list")
-	return enroll.Store(cfg.DataDir).Found(enroll.Record{Founder: true})
+	cfg.Logger.Warn("adopting the data of raftboard dev; callers need a login from now on")
+	return enroll.Store(cfg.DataDir).Found(enroll.Record{Founder: true, HasDevTokens: true})
+}
+
+// finishAdoption revokes the tokens that were created under dev, where any user of the machine could do so. The node must not answer
+// calls yet, or such a token could create another.
+func (s *Server) finishAdoption(ctx context.Context) error {
+	n, said := s.member.Node.Load(), ""
+	for err := s.revokeAllTokens(ctx, n); err != nil; err = s.revokeAllTokens(ctx, n) {
+		if err.Error() != said {
+			said = err.Error()
+			s.cfg.Logger.Info("waiting to revoke the tokens of dev", "reason", said)
+		}
+		if err := errors.Join(n.Failure(), concurrent.Sleep(ctx, 100*time.Millisecond)); err != nil {
+			return err
+		}
+	}
+	store := enroll.Store(s.cfg.DataDir)
+	record, err := store.Record()
+	if err != nil {
+		return unreadableRecord(s.cfg.DataDir, err)
+	}
+	record.HasDevTokens = false
+	return store.SaveRecord(record)
+}
+
+func (s *Server) revokeAllTokens(ctx context.Context, n *node.Node) error {
+	view, err := n.Read(ctx, node.Consistency{Kind: node.Linearizable})
+	if err != nil {
+		return err
+	}
+	operator := &boardpb.Actor{Principal: auth.NodeOperator, Roles: []boardpb.Role{boardpb.Role_ROLE_OPERATOR}}
+	for _, token := range view.Cluster().GetCredentials() {
+		if holds := board.CredentialByID(view.Cluster(), token.Id) != nil; !holds {
+			continue
+		}
+		revoke := &boardpb.Command_CredentialRevoke{CredentialRevoke: &boardpb.CredentialRevoke{Id: token.Id}}
+		result, err := n.Propose(ctx, &boardpb.Command{Actor: operator, Op: revoke})
+		if err != nil {
+			return err
+		}
+		if result.Outcome != boardpb.Outcome_OUTCOME_OK {
+			return fmt.Errorf("the token %s was not revoked: %s %s", token.Id, result.Code, result.Message)
+		}
+		s.cfg.Logger.Warn("revoked a token that was created under dev", "name", token.Principal, "hint", "raftboard invite gives its holder a new login")
+	}
+	return nil
 }
 
 // holdsDevData tells whether the directory is that of a dev node that is alone and has never run with TLS.

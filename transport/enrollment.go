@@ -106,7 +106,9 @@ func (s *Server) enroll(ctx context.Context) error {
 		if err := s.adopt(); err != nil {
 			return err
 		}
+		record.HasDevTokens = true
 	}
+	s.hasDevTokens = record.HasDevTokens
 	var in invite.Invitation
 	if cfg.Enrollment.JoinString != "" {
 		in, _ = invite.Parse(cfg.Enrollment.JoinString, invite.Join) // Validate has already checked that it parses

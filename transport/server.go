@@ -38,7 +38,8 @@ type Server struct {
 	enlist  *peer.Enlistment
 	renewer *enroll.Renewer // nil unless this node issues its own certificate
 
-	fingerprint string // of dir
+	fingerprint  string // of dir
+	hasDevTokens bool   // see finishAdoption
 
 	grpcListener, raftListener, adminListener net.Listener
 	grpcServer                                *grpc.Server
@@ -108,9 +109,8 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if s.monitor.Backups, err = s.cfg.prepareBackups(s.enlist.ClusterID() != "", s.fingerprint); err != nil {
 		return nil, err
 	}
-	s.serving.Go(func() { s.grpcServer.Serve(s.grpcListener) }) // who starts at the same time gets an answer
-	if s.httpListener != nil {
-		s.serveHTTP()
+	if !s.hasDevTokens {
+		s.answerCalls() // who starts at the same time gets an answer
 	}
 	if s.enlist.ClusterID() != "" {
 		if err := s.enlist.Claim(ctx); err != nil {
@@ -123,8 +123,21 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	} else {
 		s.showHealth()
 	}
+	if s.hasDevTokens {
+		if err := s.finishAdoption(ctx); err != nil {
+			return nil, err
+		}
+		s.answerCalls()
+	}
 	s.serve()
 	return s, nil
+}
+
+func (s *Server) answerCalls() {
+	s.serving.Go(func() { s.grpcServer.Serve(s.grpcListener) })
+	if s.httpListener != nil {
+		s.serveHTTP()
+	}
 }
 
 // listen opens the ports first: one that is busy is named, and nothing else was touched.

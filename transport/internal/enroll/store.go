@@ -29,6 +29,8 @@ type Record struct {
 	Credential string   `json:"credential,omitempty"` // the ID of the join string that admitted it
 	Members    []string `json:"members,omitempty"`    // where it finds the cluster until it is a member
 	Address    string   `json:"address,omitempty"`    // the IP address that it chose to advertise
+
+	HasDevTokens bool `json:"has_dev_tokens,omitempty"` // it was adopted from raftboard dev, and has not revoked the tokens of that time yet
 }
 
 // Dir is where the files are.

@@ -30,7 +30,7 @@ with 1. Schedules are paused until you resume them.`
 func (a *app) snapshotRestoreCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
 	var only []string
-	var newCluster, withCredentials bool
+	var newCluster, withCredentials, withErased bool
 	c := cli.Leaf(cli.Verb{Use: "restore FILE", Short: "Restore the boards of a backup into a running cluster (operators only)",
 		Long: whatARestoreDoes + `
 Each board is restored whole or not at all. Other boards, the nodes and the cluster's settings
@@ -56,7 +56,7 @@ raftboard snapshot restore drill.snap --dry-run`,
 			if err := file.files.lookBeside(ctx, args[0]); err != nil {
 				return err
 			}
-			if err := a.sameCluster(ctx, header, newCluster); err != nil {
+			if err := a.checkOrigin(ctx, header, newCluster, withErased); err != nil {
 				return err
 			}
 			for _, name := range only {
@@ -77,6 +77,7 @@ raftboard snapshot restore drill.snap --dry-run`,
 	c.Flags().StringSliceVar(&only, "only", nil, "restore only these boards (default: all in the file)")
 	c.Flags().BoolVar(&newCluster, "new-cluster", false, "accept a backup that another cluster made")
 	c.Flags().BoolVar(&withCredentials, "with-credentials", false, "also restore the tokens and client certificates that this cluster lacks")
+	c.Flags().BoolVar(&withErased, "with-erased", false, "accept a backup that is older than an erasure, and brings that text back")
 	yes.Declare(c.Flags())
 	return c
 }
@@ -111,12 +112,9 @@ raftboard board import juno.jsonl --yes`,
 	return c
 }
 
-// sameCluster refuses a snapshot of another cluster, unless --new-cluster has set acceptOther. A snapshot is of
-// this cluster if it names one of this cluster's nodes, as a member or as an earlier leader.
-func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, acceptOther bool) error {
-	if acceptOther {
-		return nil
-	}
+// checkOrigin refuses a snapshot of another cluster, and one of this cluster that may hold erased text, unless a flag accepts that.
+// A snapshot is of this cluster if it names one of this cluster's nodes, as a member or as an earlier leader.
+func (a *app) checkOrigin(ctx context.Context, header *boardpb.SnapshotHeader, acceptOther, acceptErased bool) error {
 	const local = false // ask for the cluster's view, and not for one node's own
 	answer, err := a.remote.AskStatus(ctx, local)
 	if err != nil {
@@ -129,10 +127,16 @@ func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, a
 	for _, l := range header.GetCluster().GetLeaderships() {
 		named[l.GetNodeId()] = true
 	}
-	if slices.ContainsFunc(answer.GetNodes(), func(n *wirepb.NodeState) bool { return named[n.GetId()] }) {
-		return nil
+	isOwn := slices.ContainsFunc(answer.GetNodes(), func(n *wirepb.NodeState) bool { return named[n.GetId()] })
+	precedesErasure := isOwn && header.GetApplied() < answer.GetCluster().GetScrubIndex()
+	switch {
+	case !isOwn && !acceptOther:
+		return exitcode.Usagef("say so with --new-cluster", "the snapshot is of another cluster: none of its nodes is a node of this one")
+	case precedesErasure && !acceptErased:
+		return exitcode.Usagef("take a newer backup, or add --with-erased and erase those records again afterwards",
+			"the backup is older than an erasure in this cluster, so it may bring erased text back")
 	}
-	return exitcode.Usagef("say so with --new-cluster", "the snapshot is of another cluster: none of its nodes is a node of this one")
+	return nil
 }
 
 // restore asks for confirmation of its plan, and then replaces the boards one after the other.
