@@ -155,7 +155,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.DurationVar(&cfg.StoreTimeout, "store-timeout", 20*time.Second, "exit if a disk operation takes longer than this; a negative value never exits")
 	f.minFree = 64
 	fs.Var((*mebibytes)(&f.minFree), "min-free-mib", "refuse writes unless the disk has room for a snapshot plus this many MiB, or a size such as 2GiB")
-	fs.StringVar(&f.hooks, "hooks", "", "run the programs before-write and after-read from this directory; see docs/hooks.md")
+	fs.StringVar(&f.hooks, "hooks", "", "run the programs before-write and after-read from this directory; see docs/login.md")
 	fs.StringVar(&f.traceFile, "trace-file", "", "for fault tests: append what is applied here, outside --data-dir")
 	fs.StringVar(&f.logLevel, "log-level", "info", "log from this level up: trace, debug, info, warn or error")
 	fs.StringVar(&f.logFormat, "log-format", "auto", "write the log as text or json; auto chooses text on a terminal")
