@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -45,17 +46,47 @@ func TestExamplesWorkWhenTheyArePasted(t *testing.T) {
 func TestTheProgramsOfTheGoPageRun(t *testing.T) {
 	t.Parallel()
 	_, addr := launchNode(t)
-	programs := strings.Split(strings.Join(blockLines(t, "docs/go.md", "go"), ""), "package main")[1:]
-	files := []string{"main.go", "main_test.go", "findings.go"}
-	for i, dir := 0, t.TempDir(); i < len(files); i++ {
-		files[i] = filepath.Join(dir, files[i])
-		if err := os.WriteFile(files[i], []byte("package main"+programs[i]), 0o600); err != nil {
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```\n").FindAllStringSubmatch(repoFile(t, "docs/go.md"), -1)
+	shown := blockLines(t, "docs/go.md", "text")
+	if len(shown) != 5 || len(blocks) != len(shown)+2 {
+		t.Fatalf("the page has %d blocks and %d outputs: want main.go, five programs with a line of output each, and a test", len(blocks), len(shown))
+	}
+	dir := t.TempDir()
+	save := func(name string, block []string) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(block[1]), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		return path
 	}
-	runGo(t, addr, "claims/a APPLE\nclaims/b BANANA\n", "run", files[0])
-	runGo(t, addr, "--- PASS: TestShout", "test", "-v", files[0], files[1])
-	runGo(t, addr, "findings/db@1 The pool deadlocks.\n", "run", files[2])
+	mainFile, testFile := save("main.go", blocks[0]), save("run_test.go", blocks[len(blocks)-1])
+	for i, want := range shown {
+		program := blocks[i+1]
+		runFile := save("run.go", program)
+		var ann sync.WaitGroup
+		if asks := strings.Contains(program[1], "typed.Ask("); asks {
+			runGo(t, addr, "--- PASS: TestARejectedReport", "test", "-v", mainFile, runFile, testFile)
+			ann.Go(func() { approveAsAnn(t, addr) })
+		}
+		runGo(t, addr, want, "run", mainFile, runFile)
+		ann.Wait()
+	}
+}
+
+// approveAsAnn waits for the first question, and answers it with the commands that the page gives.
+func approveAsAnn(t *testing.T, addr string) {
+	dir, env := t.TempDir(), []string{"RAFTBOARD_ENDPOINTS=" + addr, "RAFTBOARD_TIMEOUT=1m"}
+	question := regexp.MustCompile(`claims/approvals/\S+`)
+	for deadline := time.Now().Add(5 * time.Minute); time.Now().Before(deadline); {
+		listed, _, _ := raftboard(t, dir, env, "answer")
+		if key := question.FindString(listed); key != "" {
+			if _, said, status := raftboard(t, dir, env, "answer", key, "yes", "--as", "ann"); status != 0 {
+				t.Errorf("the answer was refused: %s", said)
+			}
+			return
+		}
+	}
+	t.Error("the program has asked no question")
 }
 
 func runGo(t *testing.T, addr, want string, args ...string) {

@@ -1,17 +1,13 @@
 """Several items at once."""
 
 import asyncio
-import os
 import re
-import shutil
 import signal
-import subprocess
 import threading
 
 import pytest
-from cluster import ROOT
 from refusals import not_granted
-from systems import needs_shell, send_signal
+from systems import send_signal
 
 import raftboard
 from raftboard import Item, Permanent, RetryAfter, StopWork, Stuck, WorkSummary
@@ -295,14 +291,3 @@ def test_permanent_parks_a_single_item(board):
     with pytest.raises(Stuck) as stuck:
         board.work("claims/*", job, until_empty=True)
     assert (stuck.value.summary, counts(board)) == (WorkSummary(failed=1), {"parked": 2})
-
-
-@pytest.mark.skipif(not shutil.which("jq"), reason="jq is not installed")
-@needs_shell
-def test_the_manuals_batch_worker_with_curl(board, options):
-    page = (ROOT / "docs/http-claims.md").read_text("utf-8")
-    script = re.search(r"## Batches\n.*?```sh\n(.*?)```", page, re.DOTALL)[1]
-    script = script.replace("boards/default", f"boards/{options['board']}")
-    environment = os.environ | {"RAFTBOARD_URL": options["url"], "no_proxy": "*"}
-    subprocess.run(["sh", "-ec", script], env=environment, check=True, timeout=240)
-    assert results(board) == [n * n for n in range(100)]

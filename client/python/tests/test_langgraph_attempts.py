@@ -18,11 +18,12 @@ def saver(board):
     return RaftboardSaver(board, prefix="results/alice", types=[Plan])
 
 
-def test_the_first_example_of_the_manual_runs(options, start_script, python_environment):
+def test_the_examples_of_the_manual_print_what_it_says(options, start_script, python_environment):
     python_environment.update({f"RAFTBOARD_{name.upper()}": options[name] for name in ("url", "board")})
-    example = re.search("```python\n(.*?)```", (ROOT / "docs/langgraph.md").read_text("utf-8"), re.DOTALL)[1]
-    output, errors = start_script(example).communicate(timeout=120)
-    assert output == "An essay from notes on tea\n", errors
+    page = (ROOT / "docs/langgraph.md").read_text("utf-8")
+    examples, shown = ("".join(re.findall(f"```{kind}\n(.*?)```", page, re.DOTALL)) for kind in ("python", "text"))
+    output, errors = start_script(examples).communicate(timeout=120)
+    assert output == shown != "", errors
 
 
 def test_a_later_attempt_does_not_start_over_on_the_saved_state(board):
@@ -72,7 +73,7 @@ def test_the_manuals_job_waits_for_each_answer_and_repeats_no_node(board, connec
     saver, ran = RaftboardSaver(board), []
     names = {"board": board, "saver": saver, "Command": Command, "graph": chain(ran.append, ask, ask).compile(saver)}
     page = (ROOT / "docs/langgraph.md").read_text("utf-8")
-    exec(re.search("### Wait for a person.*?```python\n(.*?)```", page, re.DOTALL)[1], names)
+    exec(re.search("## Wait for a person.*?```python\n(.*?)```", page, re.DOTALL)[1], names)
     board.post("claims/a", {"log": []})
     for answer in "yes", "no":
         with pytest.raises(raftboard.Suspended), board.claim("claims/a", wait=60) as lease:

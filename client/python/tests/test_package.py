@@ -49,7 +49,7 @@ def test_it_installs_without_an_index_and_runs_the_first_examples_of_the_manual(
     run(*PIP, "install", "--no-index", "--target", site, source(tmp_path))
     assert (site / "raftboard/py.typed").exists()
     page = (ROOT / "docs/python.md").read_text("utf-8")
-    examples = re.findall(r"```python\n([^`]*)```\n```text\n([^`]*)```", page.partition("## Connect")[0])
+    examples = re.findall(r"```python\n([^`]*)```\n```text\n([^`]*)```", page)
     assert len(examples) == 4
     variables = {"RAFTBOARD_URL": options["url"], "RAFTBOARD_BOARD": options["board"], "RAFTBOARD_TIMEOUT": "1m"}
     for code, output in examples:  # -S leaves only the standard library beside the package.

@@ -1,17 +1,13 @@
 """Locks on paths, messages, news and who is there."""
 
 import asyncio
-import os
-import re
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import PureWindowsPath
 from urllib.parse import unquote
 
 import pytest
-from cluster import ROOT
 from refusals import not_granted, refused
-from systems import needs_links, needs_shell
+from systems import needs_links
 
 import raftboard
 
@@ -212,12 +208,3 @@ def test_ask_returns_the_answer_and_a_late_one_arrives_as_news(board, bob):
     assert (bool(news), news.unread, news.senders) == (True, 1, ["bob"])
     assert not board.news()
     assert [message.text for message in board.inbox()] == ["No."]
-
-
-@needs_shell
-def test_the_example_with_curl_prints_what_the_manual_says(options):
-    page = (ROOT / "docs/http.md").read_text("utf-8").partition("## Locks and messages")[2]
-    script, output = re.search(r"```sh\n(.*?)```\n```text\n(.*?)```", page, re.DOTALL).groups()
-    environment = os.environ | {"RAFTBOARD_URL": options["url"], "no_proxy": "*"}
-    script = script.replace("/boards/default", f"/boards/{options['board']}")
-    assert subprocess.check_output(["sh", "-ec", script], env=environment, text=True, timeout=240) == output

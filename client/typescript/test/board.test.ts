@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { connect } from "raftboard";
-import { execute, freeAddress, freshBoard, resultsOf, startAnyKeyNode, startNode, startRelay } from "./nodes.js";
+import { execute, freeAddress, freshBoard, resultsOf, startAnyKeyNode, startNode, startRelay, until } from "./nodes.js";
 
 const node = await startNode();
 const fromRoot = (path: string) => readFileSync(`${process.env.TEST_ROOT}/${path}`, "utf8");
@@ -10,15 +10,21 @@ const internal = (name: string) => import(`./node_modules/raftboard/dist/${name}
 
 describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
   test("the examples of the page do what it says", async () => {
-    const blocks = [...fromRoot("docs/typescript.md").matchAll(/```ts\n(.*?)```\n(?:```text\n(.*?)```)?/gs)];
-    assert.equal(blocks.length, 9);
+    const blocks = [...fromRoot("docs/typescript.md").matchAll(/```ts\n(.*?)```\n(?:(?:Run it[^\n]*\n)?```text\n(.*?)```)?/gs)];
+    assert.equal(blocks.length, 7);
     for (const [i, [, code = "", output = ""]] of blocks.entries()) {
-      const { board, env } = await freshBoard(node);
+      const { board, options, env } = await freshBoard(node);
       const program = i ? [`page${i + 1}.js`] : ["--input-type=module", "-e", code];
-      assert.deepEqual(
-        { ...(await execute(process.execPath, program, { env: { ...env, RAFTBOARD_BIN: process.env.TEST_BINARY } })) },
-        { stdout: output, stderr: "" },
-      );
+      const running = execute(process.execPath, program, { env: { ...env, RAFTBOARD_BIN: process.env.TEST_BINARY } });
+      const asksAnn = code.includes("claims/approvals");
+      if (asksAnn) {
+        const question = await until(async () => (await board.request("GET", "asked")).items[0]);
+        await (await connect({ ...options, name: "ann" })).answer(question.input_ref, true);
+      }
+      const { stdout, stderr } = await running;
+      assert.equal(stdout, output);
+      // A worker says on standard error that it has parked an item, or for whom it waits.
+      if (!asksAnn && !code.includes("Permanent")) assert.equal(stderr, "");
       if (!code.includes("generateText")) continue;
       const [row] = await resultsOf(board);
       assert.match(`${row?.result}`, /facts\/tides/);
