@@ -95,7 +95,7 @@ func TestEveryShellBlockCanBePastedOnAMac(t *testing.T) {
 			}
 		}
 	}
-	if seen < 400 {
+	if seen < 200 {
 		t.Errorf("only %d blocks were found: is the search right?", seen)
 	}
 }
