@@ -56,7 +56,7 @@ raftboard snapshot restore drill.snap --dry-run`,
 			if err := file.files.lookBeside(ctx, args[0]); err != nil {
 				return err
 			}
-			if err := a.checkOrigin(ctx, header, newCluster, withErased); err != nil {
+			if err := a.checkOrigin(ctx, c, header, newCluster, withErased); err != nil {
 				return err
 			}
 			for _, name := range only {
@@ -114,7 +114,7 @@ raftboard board import juno.jsonl --yes`,
 
 // checkOrigin refuses a snapshot of another cluster, and one of this cluster that may hold erased text, unless a flag accepts that.
 // A snapshot is of this cluster if it names one of this cluster's nodes, as a member or as an earlier leader.
-func (a *app) checkOrigin(ctx context.Context, header *boardpb.SnapshotHeader, acceptOther, acceptErased bool) error {
+func (a *app) checkOrigin(ctx context.Context, c *client.Client, header *boardpb.SnapshotHeader, acceptOther, acceptErased bool) error {
 	const local = false // ask for the cluster's view, and not for one node's own
 	answer, err := a.remote.AskStatus(ctx, local)
 	if err != nil {
@@ -128,7 +128,12 @@ func (a *app) checkOrigin(ctx context.Context, header *boardpb.SnapshotHeader, a
 		named[l.GetNodeId()] = true
 	}
 	isOwn := slices.ContainsFunc(answer.GetNodes(), func(n *wirepb.NodeState) bool { return named[n.GetId()] })
-	precedesErasure := isOwn && header.GetApplied() < answer.GetCluster().GetScrubIndex()
+	// The status has the scrub point too, but from a node that may have yet to apply the erasure.
+	newest, err := c.Boards(ctx)
+	if err != nil {
+		return cli.Refused(err)
+	}
+	precedesErasure := isOwn && header.GetApplied() < newest.GetCluster().GetScrubIndex()
 	switch {
 	case !isOwn && !acceptOther:
 		return exitcode.Usagef("say so with --new-cluster", "the snapshot is of another cluster: none of its nodes is a node of this one")
