@@ -64,8 +64,8 @@ func citesSkippedNumbers(in leveled) bool { return !in.AtLevel(Level7) }
 // jobsWriteWithoutLoop tells whether a version has a loop only if its command had one.
 func jobsWriteWithoutLoop(in leveled) bool { return !in.AtLevel(Level7) }
 
-// handsOnAnyResult tells whether an item starts, with a warning at most, although its inputs are outdated, invalidated or gone. A job
-// then also drops its waits when it is done, and keeps its steps when a wait begins anew.
+// handsOnAnyResult tells whether an item starts, with a warning at most, although its inputs are outdated, invalidated or gone, or a
+// question that it needs was answered no. A job then also drops its waits when it is done, and keeps its steps when a wait begins anew.
 func handsOnAnyResult(in leveled) bool { return !in.AtLevel(Level7) }
 
 // ChildrenStayUnlinked tells whether a child knows its parent only by ChildOf, and loses its ancestors when that parent is removed.

@@ -22,6 +22,7 @@ const (
 	isHeldUp            // it waits for somebody to redo or accept an outdated result
 	lacksInput          // it is parked
 	isMoot              // it is cancelled
+	isRefused           // it is cancelled, because it needs a question whose answer is no
 	mustGoBack          // its job forgets what it has made from an outdated answer
 	mustRestart         // its job starts afresh, because an input that it has posted children from was replaced
 )
@@ -144,6 +145,9 @@ func (x *Txn) judgeSources(l *boardpb.Lease) (r ruling) {
 		default:
 			item := x.itemOf(l, source)
 			standing := lineage.StandingOf(item)
+			if source.Link == lineage.Needs && standing == lineage.Good && x.isAnsweredNo(item) {
+				r = ruling{verdict: isRefused, by: source.Name}
+			}
 			// A moot item counts as cancelled, which blocks only the items that need it. But a job may post a forgotten child again.
 			blocksAsMoot := standing == lineage.Moot && source.Link == lineage.Needs || lineage.IsForgotten(item)
 			outdated = standing == lineage.Outdated || blocksAsMoot
@@ -157,6 +161,14 @@ func (x *Txn) judgeSources(l *boardpb.Lease) (r ruling) {
 		}
 	}
 	return r
+}
+
+// isAnsweredNo tells whether an item, which may be nil, is a question with the answer false.
+func (x *Txn) isAnsweredNo(l *boardpb.Lease) bool {
+	if !l.GetQuestion() || !isDone(l) {
+		return false
+	}
+	return string(x.EntryAt(splitRef(l.ResultRef)).GetValue()) == "false"
 }
 
 // followCause updates the mark of l, which must be a copy, if a trigger has posted it for a result that is not good. A result that
@@ -198,6 +210,9 @@ func (x *Txn) advanceStart(f *boardpb.FollowUp) {
 		x.parkForInput(l, r)
 	case isMoot:
 		x.cancelUnheld(l, "cancelled by the board: a trigger posted it for a record that was sent back or invalidated")
+	case isRefused:
+		reason := fmt.Sprintf("cancelled by the board: the answer to %s is no", r.by)
+		x.cancelUnheld(l, reason[:min(len(reason), MaxText)])
 	case mustGoBack:
 		l = CloneLease(l)
 		OutdateWork(l)
