@@ -10,7 +10,7 @@ import (
 	"raftboard/transport/inprocess"
 )
 
-const maxIdleClients = 4096
+const maxIdleClients = 4096 // callers that a node remembers; a forgotten one starts new lanes
 
 // clientPool keeps one client for each caller. A client numbers its idempotency keys in a few
 // series, of which the board remembers little. A new client for each request would leave a key on

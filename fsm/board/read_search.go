@@ -14,7 +14,7 @@ import (
 	"raftboard/fsm/state"
 )
 
-const maxSearchText = 256
+const maxSearchText = 256 // bytes of the text that a filter looks for
 
 // SearchFilter says which keys Search finds. An empty field does not restrict.
 type SearchFilter struct {

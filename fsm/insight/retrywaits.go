@@ -15,7 +15,7 @@ import (
 const (
 	// itemsExamined keeps a read cheap, because dashboards and idle workers repeat it.
 	itemsExamined = 2000
-	waitsListed   = 10
+	waitsListed   = 10 // groups of failed items in one answer, which counts the items that it leaves out
 )
 
 // RetryWait is a group of items of a namespace that have failed for the same reason and wait in the same way.

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	windowDefaultMs, windowMinMs, windowMaxMs = 10 * 60_000, 1000, 7 * 24 * 3_600_000
+	windowDefaultMs, windowMinMs, windowMaxMs = 10 * 60_000, 1000, 7 * 24 * 3_600_000 // how far back a read of workers or activity looks
 	// eventsWalked bounds the time of a read on a board that is set to keep millions of events.
 	eventsWalked = 500_000
 )

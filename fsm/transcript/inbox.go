@@ -10,8 +10,8 @@ import (
 
 const (
 	inboxDefault = 20
-	inboxMost    = 200
-	inboxBytes   = 256 << 10
+	inboxMost    = 200       // messages in one read
+	inboxBytes   = 256 << 10 // of one read
 
 	// CountedMost is where counts of unread messages and other news stop.
 	CountedMost = 1000

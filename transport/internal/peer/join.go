@@ -34,7 +34,7 @@ const (
 	joinTimeout    = 15 * time.Second                   // the leader dials back, and commits twice
 	seenFor        = 2 * helloTimeout                   // how long a node without a cluster is remembered
 	progressEvery  = 10 * time.Second                   // how often a waiting node says what it waits for
-	maxJoinTargets = 64
+	maxJoinTargets = 64                                 // the most addresses that a joining node tries; it ignores the rest
 )
 
 // Config says how a node finds its cluster. transport.Config documents the fields.

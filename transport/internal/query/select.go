@@ -19,7 +19,7 @@ import (
 // A selection is a search that filters JSON values by their members, and sorts them by others. It always scans, and uses no
 // index.
 
-const maxSelectedBytes, maxOrderPaths, maxOrderParts = 1 << 20, 16, 128
+const maxSelectedBytes, maxOrderPaths, maxOrderParts = 1 << 20, 16, 128 // of one answer; paths of an order; values that they lead to in a record
 
 // A candidate is a value that has passed the filter.
 type candidate struct {
