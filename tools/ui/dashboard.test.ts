@@ -20,7 +20,7 @@ import { ruleTests } from "./rules.ts";
 import { steeringTests } from "./steering.ts";
 import { teamTests } from "./team.ts";
 import { treeTests } from "./trees.ts";
-import { audit, button, card, confirm, follow, go, open, see, tabTo } from "./user.ts";
+import { audit, button, card, confirm, fill, follow, go, open, see, tabTo } from "./user.ts";
 import { waitTests } from "./waits.ts";
 
 // The demo runs beside the first tests, because it waits before its first failover.
@@ -125,6 +125,18 @@ test("actions work by keyboard, and carry the generation or version that was sho
     await confirm(page, `claims/${item}.`);
     assert.equal(await board.status(item), "ready");
   }
+});
+
+test("a browser that would round a large integer does not post it", async (t) => {
+  await (await newBoard("rounding")).post(["first"]);
+  const page = await open(t, "rounding/items");
+  await page.evaluate(() => Reflect.deleteProperty(JSON, "rawJSON"));
+  await fill(page, "Post an item", { key: "claims/large", value: '{"id": 9007199254740993}' });
+  await page.getByLabel("JSON").check();
+  await page.click("dialog .primary");
+  await see(page.getByRole("dialog"), "this browser would round");
+  await page.fill("[name=value]", '{"id": 9007199254740991}');
+  await confirm(page, "Posted claims/large");
 });
 
 test("a bulk action covers all pages of the filter, and only the items that were shown", async (t) => {

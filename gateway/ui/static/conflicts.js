@@ -1,6 +1,6 @@
 // Conflicts of phases that wait for a supervisor.
-import { mistake } from "./actions/fields.js";
-import { asProblem, parse, reader } from "./api.js";
+import { typedJSON } from "./actions/fields.js";
+import { asProblem, reader } from "./api.js";
 import { Action } from "./dialog.js";
 import { visible, visibleJSON } from "./format.js";
 import { allPages } from "./live.js";
@@ -17,11 +17,7 @@ const valuesOf = (phase, keys) => Object.fromEntries(keys.map((key) => [key, pha
 /** @param {FormData} form @returns {Record<string, unknown> | undefined} The keys to write, unless the user keeps the present data. */
 function dataIn(form) {
   if (form.get("choice") === "keep") return undefined;
-  try {
-    return parse(String(form.get("data")));
-  } catch (error) {
-    throw mistake(`the proposed data is not JSON: ${/** @type {Error} */ (error).message}`, "correct it");
-  }
+  return typedJSON(String(form.get("data")), "the proposed data", "correct it");
 }
 
 /**

@@ -65,14 +65,27 @@ export const itemFields = (initial, { blank, editing }) => html`
   ${textField("Needs: keys that must be done first", "needs", blank ?? "none", initial.needs)}
   ${textField("After: keys or patterns that must have ended first", "after", blank ?? "none", initial.after)}`;
 
+/** Without `JSON.rawJSON`, `parse` cannot keep the digits of a large integer. @param {string} _ @param {unknown} value */
+function refuseRounded(_, value) {
+  const isRounded = typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER && !("rawJSON" in JSON);
+  if (isRounded) throw mistake("this browser would round a number above 2^53", "update the browser, or use the command line");
+  return value;
+}
+
+/** Parses JSON that is going to be written to the board. @param {string} text @param {string} what @param {string} hint */
+export function typedJSON(text, what, hint) {
+  try {
+    JSON.parse(text, refuseRounded);
+    return parse(text);
+  } catch (error) {
+    throw error instanceof SyntaxError ? mistake(`${what} is not JSON: ${error.message}`, hint) : error;
+  }
+}
+
 /** @param {FormData} form */
 export function valueIn(form) {
   const text = String(form.get("value"));
-  try {
-    return form.get("format") === "JSON" ? parse(text) : text;
-  } catch (error) {
-    throw mistake(`the value is not JSON: ${/** @type {Error} */ (error).message}`, "correct it, or choose Text");
-  }
+  return form.get("format") === "JSON" ? typedJSON(text, "the value", "correct it, or choose Text") : text;
 }
 
 /** @param {string} text */
