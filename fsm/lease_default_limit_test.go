@@ -76,3 +76,17 @@ func TestTheDefaultLimitSparesLocksAndOldLogs(t *testing.T) {
 	old.failUnder("", 5)
 	old.wantStatus(failingKey, "ready")
 }
+
+func TestAWorkerThatRetriesForATimeDoesNotResetTheDefaultLimit(t *testing.T) {
+	for _, kind := range []string{"", "kind: FAILURE_KIND_CRASH"} {
+		r := newStallRig(t, 1)
+		r.failUnder("", 2)
+		plain := r.loop
+		r.loop = r.must(`op loop_open {ttl_ms: 86400000 process {host: "h" worker_id: "w" pattern: "claims/*" policy {retry_for_ms: 3600000}}}`).Loop
+		r.must("op fail {key: %q generation: %d %s}", failingKey, r.must(`op claim {key: %q max_attempts: 9}`, failingKey).Generation, kind)
+		r.pass(1)
+		r.loop = plain
+		r.failUnder("", 1)
+		r.wantStatus(failingKey, "parked")
+	}
+}

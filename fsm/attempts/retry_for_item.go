@@ -85,7 +85,7 @@ func RetriesAfterCutPause(l *boardpb.Lease, nowMs int64) *boardpb.Retries {
 func newRetries(loop *boardpb.Loop, l *boardpb.Lease) *boardpb.Retries {
 	old := l.Retries
 	return &boardpb.Retries{
-		Crashed: old.GetCrashed(), Failures: old.GetFailures(), PausedMs: old.GetPausedMs(),
+		Crashed: old.GetCrashed(), Failures: old.GetFailures(), PausedMs: old.GetPausedMs(), FailuresWithoutLimit: old.GetFailuresWithoutLimit(),
 		RetryForMs: RetryForMs(loop), WorkerHash: workerHash(loop), Slot: loop.Process.GetSlot(),
 	}
 }
