@@ -126,12 +126,18 @@ type RetryOptions struct {
 // Selection.Statuses can also name cancelled and done items, and delayed ones, whose delay then ends.
 // It works as [Board.Cancel] does.
 func (b *Board) Retry(ctx context.Context, items Selection, opts RetryOptions) (Steered, error) {
-	total, err := b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
+	command := func(s *boardpb.Selection) *boardpb.Command {
 		return &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: opts.Note, Dependents: opts.Dependents,
 			ForgetSteps: opts.ForgetSteps, Outdated: opts.Outdated, FromStep: opts.FromStep}}}
-	})
+	}
+	foreseen, isForeseen := b.foreseeOutdated(ctx, items, command)
+	total, err := b.steer(ctx, items, command)
 	if err != nil {
 		return total, err
+	}
+	// If the numbers differ, the items have changed since the dry run, or this is a repeat that gets its first answers.
+	if isForeseen && foreseen.Changed == total.Changed && foreseen.Outdated < total.Outdated {
+		total.Outdated, total.outdatedKeys = foreseen.Outdated, foreseen.outdatedKeys
 	}
 	if err := b.recountParts(ctx, items, &total); err != nil {
 		return total, uncheckedKeys(total, err)

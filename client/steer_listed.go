@@ -87,6 +87,33 @@ func (b *Board) takeStep(ctx context.Context, cmd *boardpb.Command, list func(Li
 	}
 }
 
+// foreseeOutdated counts the items that a retry of several commands will leave outdated. Each command takes the items of the others
+// for outdated too, so it takes the list of a dry run to tell them apart. ok is false if the board's own count has to do.
+func (b *Board) foreseeOutdated(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (_ Steered, ok bool) {
+	isLong := len(items.Keys)+len(items.IfMatch) > maxSelectedKeys
+	// The counts of a caller's own list agree with that list, which has the repeats too.
+	if !isLong || !slices.Contains(items.Statuses, boardpb.ItemStatus_ITEM_STATUS_DONE) || items.List != nil {
+		return Steered{}, false
+	}
+	retried := map[string]bool{}
+	var listed []string
+	items.DryRun, items.Progress = true, nil
+	items.List = func(item Listed) {
+		if item.Effect == boardpb.ListedItem_EFFECT_OUTDATED {
+			listed = append(listed, item.Key)
+		} else {
+			retried[item.Key] = true
+		}
+	}
+	// A cluster below feature level 7 lists nothing. The retry itself meets any other error too.
+	trial, err := b.steer(ctx, items, command)
+	beyondScope := trial.Outdated - min(trial.Outdated, uint64(len(listed)))
+	left := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(listed))), func(key string) bool { return retried[key] })
+	foreseen := Steered{Changed: trial.Changed, Outdated: beyondScope + uint64(len(left))}
+	copy(foreseen.outdatedKeys[:], left)
+	return foreseen, err == nil
+}
+
 // recountParts corrects the counts of a retry whose IfMatch has taken several commands. One of those may have redone the items of a
 // later one, as dependents or sources, and they would then pass for stale.
 func (b *Board) recountParts(ctx context.Context, items Selection, total *Steered) error {

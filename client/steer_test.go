@@ -372,3 +372,65 @@ func TestARepeatedEditGetsItsFirstAnswer(t *testing.T) {
 		}
 	})
 }
+
+func keysOfItems(items []*boardpb.Item) (keys []string) {
+	for _, item := range items {
+		keys = append(keys, item.Key)
+	}
+	return keys
+}
+
+// completeByKey does the items in the given order.
+func (b *jobBoard) completeByKey(keys ...string) {
+	b.t.Helper()
+	loop := b.loop()
+	for _, key := range keys {
+		lease, _, err := loop.Claim(b.t.Context(), key, client.ClaimOptions{})
+		if err == nil {
+			_, err = lease.Complete(b.t.Context(), nil, "")
+		}
+		if err != nil {
+			b.t.Fatal(err)
+		}
+	}
+}
+
+func TestALongRetryDoesNotCallItsOwnItemsOutdated(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, items := newJobBoard(t, 1, jobSettings(0, 0)), jobItems(state.MaxSelectedKeys+2)
+		first, second, last := items[0], items[len(items)-2], items[len(items)-1]
+		last.Needs = []string{first.Key}
+		b.postAll(append(items, &boardpb.Item{Key: "jobs/sum", Needs: []string{first.Key, second.Key}})...)
+		b.completeByKey(first.Key, second.Key, last.Key, "jobs/sum")
+		for _, dryRun := range []bool{true, false} {
+			all := client.Selection{Keys: keysOfItems(items), Statuses: only(boardpb.ItemStatus_ITEM_STATUS_DONE), DryRun: dryRun}
+			did, err := b.Retry(t.Context(), all, client.RetryOptions{})
+			if err != nil || did.Changed != 3 || did.Outdated != 1 || !slices.Equal(did.OutdatedKeys(), []string{"jobs/sum"}) {
+				t.Errorf("with DryRun %t: %+v, %v", dryRun, did, err)
+			}
+		}
+	})
+}
+
+func TestALongRetryStartsNoItemBeforeAPrerequisiteInALaterPart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx, items := newJobBoard(t, 1, jobSettings(0, 0)), t.Context(), jobItems(state.MaxSelectedKeys+1)
+		b.postAll(items...)
+		keys := keysOfItems(items)
+		_, edited := b.Edit(ctx, client.Selection{Pattern: keys[0]}, client.Changes{After: &[]string{keys[len(keys)-1]}})
+		_, cancelled := b.Cancel(ctx, client.Selection{Keys: keys}, client.CancelOptions{})
+		idle, granted := b.loop(), make(chan *client.Lease)
+		go func() {
+			lease, _, _ := idle.ClaimNext(ctx, keys[0], client.ClaimOptions{Wait: 20 * time.Second})
+			granted <- lease
+		}()
+		time.Sleep(time.Second)
+		slowly := func(client.Steered) { time.Sleep(400 * time.Millisecond) }
+		_, err := b.Retry(ctx, client.Selection{Keys: keys, Statuses: only(boardpb.ItemStatus_ITEM_STATUS_CANCELLED), Progress: slowly}, client.RetryOptions{})
+		if err := errors.Join(edited, cancelled, err); <-granted != nil || err != nil || b.counts().Blocked != 1 {
+			t.Errorf("got %v, and then %v", err, b.counts())
+		}
+	})
+}
