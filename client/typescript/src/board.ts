@@ -397,6 +397,7 @@ export class Board {
 
   /**
    * Waits for a lock on all the paths, runs `fn`, and unlocks. It excludes every other caller, in this process too.
+   * In a Git work tree, give paths from its top. Each is also locked as the disk spells it, and a link together with its target.
    * If the lock is lost, `signal` aborts, and the call throws the code "no_lease" when `fn` has ended.
    *
    * @example

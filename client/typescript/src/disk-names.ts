@@ -1,7 +1,7 @@
 // Checks the names of attached files before they are downloaded. Windows forbids some names, and many disks treat names that differ
 // only in case or Unicode form as one, so that a file would replace another. The rules are those of client/worker/workpath.
-import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readdir, rm } from "node:fs/promises";
+import { existsSync, readdirSync } from "node:fs";
+import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { failure, hasCode, type RaftboardError, RetryAfter } from "./errors.js";
 
@@ -39,18 +39,35 @@ function clash(name: string, other: string): RaftboardError {
 }
 
 /** The entries of a directory, by their folded names. */
-async function list(directory: string): Promise<Map<string, string[]>> {
-  const listing = new Map<string, string[]>();
-  const entries = await readdir(directory).catch(() => []); // A directory may allow its use but no listing.
-  for (const entry of entries) listing.set(fold(entry), [...(listing.get(fold(entry)) ?? []), entry.normalize()]);
-  return listing;
+type Listing = Map<string, string[]>;
+
+function list(directory: string): Listing {
+  try {
+    const entries = readdirSync(directory).map((entry) => entry.normalize());
+    return Map.groupBy(entries, fold);
+  } catch {
+    return new Map(); // A directory may allow its use but no listing.
+  }
+}
+
+/**
+ * Returns the name of the existing entry that `name` would open, or else `name`.
+ * Unicode forms are ignored, because some disks change those themselves.
+ */
+export function spelling(directory: string, name: string, listings = new Map<string, Listing>()): string {
+  const cases = [...new Set([name, name.toUpperCase(), name.toLowerCase()])];
+  if (cases.length === 1 || !cases.every((spelled) => existsSync(join(directory, spelled)))) return name;
+  const listing = listings.get(directory) ?? list(directory);
+  listings.set(directory, listing);
+  const alike = listing.get(fold(name)) ?? [];
+  return alike.includes(name.normalize()) ? name : (alike[0] ?? name);
 }
 
 /** The paths that are to be written below a directory. */
 export class NameSet {
   /** The names that were added, by their parent's path and their folded form. */
   readonly #spellings = new Map<string, string[]>();
-  readonly #listings = new Map<string, Map<string, string[]>>();
+  readonly #listings = new Map<string, Listing>();
 
   constructor(private readonly directory: string) {}
 
@@ -75,23 +92,10 @@ export class NameSet {
     for (const other of alike.slice(0, COMPARED_SPELLINGS)) {
       if (await this.#takesForOne(name, other)) throw clash(parent + name, parent + other);
     }
-    const existing = await this.#spelling(join(this.directory, parent), name);
+    const existing = spelling(join(this.directory, parent), name, this.#listings);
     if (existing === name) return;
     const problem = `this disk takes "${parent}${name}" for the existing "${parent}${existing}"`;
     throw failure("exists", problem, "rename that, or use another directory");
-  }
-
-  /**
-   * Returns the name of the existing entry that `name` would open, or else `name`.
-   * Unicode forms are ignored, because some disks change those themselves.
-   */
-  async #spelling(directory: string, name: string): Promise<string> {
-    const cases = [...new Set([name, name.toUpperCase(), name.toLowerCase()])];
-    if (cases.length === 1 || !cases.every((spelled) => existsSync(join(directory, spelled)))) return name;
-    const listing = this.#listings.get(directory) ?? (await list(directory));
-    this.#listings.set(directory, listing);
-    const alike = listing.get(fold(name)) ?? [];
-    return alike.includes(name.normalize()) ? name : (alike[0] ?? name);
   }
 
   /** Tries out in a temporary directory whether the disk treats the two names as one. */

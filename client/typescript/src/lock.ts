@@ -1,9 +1,10 @@
 // Holds a lock on paths while a function runs.
 import { AsyncLocalStorage } from "node:async_hooks";
-import { posix, sep } from "node:path";
+import { sep } from "node:path";
 import { failure, hasCode, isLeaseLost, type RaftboardError } from "./errors.js";
 import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
+import { normalize, withRealPaths } from "./lock-paths.js";
 import { BEST_EFFORT, randomName, type Session } from "./session.js";
 import { backoff, now, pause } from "./time.js";
 import type { Answer, LockOptions } from "./types.js";
@@ -25,7 +26,6 @@ type Loop = { id?: string; users: number };
 const active = new Set<Lock>();
 const enclosing = new AsyncLocalStorage<Lock[]>();
 
-const normalize = (path: string) => posix.normalize(path.normalize("NFC")).replace(/\/$/, "");
 const covers = (above: string, below: string) => above === "." || `${below}/`.startsWith(`${above}/`);
 
 export class Lock {
@@ -52,7 +52,8 @@ export class Lock {
     this.#deadline = now() + waitMs;
     this.#name = `the lock on ${paths.join(", ")}`;
     this.#board = `${session.board} ${session.access.urls}`;
-    this.paths = paths.map((path) => path.replaceAll(sep, "/")); // On Windows, a path with backslashes would exclude nobody.
+    // On Windows, a path with backslashes would exclude nobody.
+    this.paths = withRealPaths(paths.map((path) => path.replaceAll(sep, "/")));
     this.#normalized = this.paths.map(normalize);
     const parent = this.#outer.find((lock) => lock.session === session);
     this.#loop = parent ? parent.#loop : { users: 0 };
