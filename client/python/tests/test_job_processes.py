@@ -64,7 +64,7 @@ def test_a_cancelled_lock_keeps_no_other_process_out(options, board, bob, tempor
 
     with board.claim("claims/a") as lease, bob.lock("src"):
         asyncio.run(give_up(lease.handle))
-        assert list(temporary.glob("*/*")) == []
+        assert [path.name for path in temporary.glob("*/*/*")] == ["guard"]
 
 
 def test_the_commands_of_a_job_take_turns(board, node, options, python_environment, monkeypatch):
@@ -86,6 +86,46 @@ sys.exit(any([part.wait() for part in [subprocess.Popen([sys.executable, "-c", {
     flags = "--until-empty", "--max-attempts=1", f"--endpoints={node.grpc[0]}", "-b", options["board"]
     node.run("work", "claims/a", *flags, "--", sys.executable, "-c", job)
     assert board.get("draft").value == 60
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="there the command line cannot read Python's turns")
+def test_python_and_commands_take_turns(binary, board, node, options, python_environment, monkeypatch, tmp_path):
+    monkeypatch.setenv("PYTHONPATH", python_environment["PYTHONPATH"])
+    (tmp_path / "hold.py").write_text("""
+import subprocess, sys, raftboard
+with raftboard.connect() as board, board.adopt() as lease, lease.lock(sys.argv[1], wait=0):
+    subprocess.run(sys.argv[2:], check=True)
+""")
+    (tmp_path / "job.sh").write_text(f"""
+cd {tmp_path}
+mkfifo held over
+python() {{ {sys.executable} hold.py "$@"; }}
+cli() {{ path=$1; shift; {binary} lock --literal $path -- "$@"; }}
+for holder in python cli; do
+  $holder src sh -c 'echo >held; read -r line <over' &
+  read -r line <held
+  for other in python cli; do
+    $other src/a true || echo $holder excludes $other
+    $other docs true
+  done
+  echo >over
+  wait
+done
+python src {binary} lock --literal src -- echo inside python
+cli src sh -c '{sys.executable} hold.py src echo inside cli && {binary} locks -o name'
+{binary} lock --literal kept >/dev/null
+python kept echo below the keeper
+({binary} lock --literal other >/dev/null; echo >held; read -r line <over) &
+read -r line <held
+python other true || echo beside the keeper
+echo >over
+""")
+    board.post("claims/a", 1)
+    flags = "--until-empty", "--max-attempts=1", f"--endpoints={node.grpc[0]}", "-b", options["board"]
+    node.run("work", "claims/a", *flags, "--", "sh", "-e", str(tmp_path / "job.sh"))
+    excluded = [f"{holder} excludes {other}" for holder in ("python", "cli") for other in ("python", "cli")]
+    nested = ["inside python", "inside cli", "src", "below the keeper", "beside the keeper"]
+    assert board.result("claims/a").splitlines() == excluded + nested
 
 
 def test_their_equal_posts_give_one_item_each_in_every_attempt(board, temporary, start_script):

@@ -5,23 +5,16 @@ reuses the code for leases, in the classes Claim and Hold.
 """
 
 import asyncio
-import json
 import math
 import os
 import posixpath
 import random
-import socket
-import subprocess
-import sys
-import tempfile
 import threading
 import unicodedata
 import warnings
-from collections.abc import AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, replace
-from functools import cache
-from itertools import product
 from pathlib import Path, PurePath
 
 from ._claiming import AsyncGrant, Claim, Grant, lock_block
@@ -30,15 +23,11 @@ from ._disk import as_on_disk
 from ._engine import PARTING_TIME, BlockingRunner, Runner, log, now
 from ._errors import Error, LeaseLost, NotGranted, Refused, check_granted, who_is_in_the_way
 from ._holding import Hold, holds_of
+from ._lock_turns import Turn, overlap
 from ._records import Object, PathLock, Record, Result, millis
 from ._request import get, post
 from ._session import Session
 from ._variables import Variable
-from ._workspace import lease_dir
-
-if sys.platform != "win32":
-    import fcntl
-
 
 # Paths
 
@@ -75,15 +64,6 @@ def check_lockable(paths: Iterable[str]) -> None:
 def cleaned(path: str) -> str:
     """Spell a path as the board does. POSIX keeps two leading slashes, and the board does not."""
     return posixpath.normpath(path).replace("//", "/")
-
-
-def overlap(some: Iterable[str], others: Iterable[str]) -> bool:
-    """Whether locks on these cleaned paths exclude each other."""
-    return any(_covers(a, b) or _covers(b, a) for a, b in product(some, others))
-
-
-def _covers(directory: str, path: str) -> bool:
-    return directory in (".", path) or path.startswith(directory + "/")
 
 
 def _link_targets(names: list[str]) -> dict[str, str]:
@@ -243,6 +223,7 @@ class ItemLockClaim(LockClaim):
         super().__init__(session, paths, lease=lease)
         self.lease, self.item = lease, item
         self._counted: set[tuple[str, str]] = set()
+        self.enclosing: list[str] = []  # The paths of the locks that other processes of the job hold around this one.
         self._may_be_granted = False  # A wait has ended without an answer, so the board may have granted the paths.
 
     def find_item(self) -> None:
@@ -283,8 +264,9 @@ class ItemLockClaim(LockClaim):
         await super().close(cause)
 
     def _unused(self) -> list[str]:
-        """Return the paths of this claim that no open block holds any more."""
-        return sorted(path for lease, path in self._counted if (lease, path) not in self.session.item_locks)
+        """Return the paths of this claim that no open block, and no lock around this process, holds any more."""
+        left = (path for lease, path in self._counted if (lease, path) not in self.session.item_locks)
+        return sorted(path for path in left if path not in self.enclosing)
 
     async def _end(self, hold: Hold, cause: BaseException | None) -> None:
         async with self.session.unlocking:
@@ -296,80 +278,6 @@ class ItemLockClaim(LockClaim):
         async with self.session.unlocking:
             if self._may_be_granted and not self.holds and (paths := self._unused()):
                 await self.session.send(post("locks/release", paths=paths, lease=self.lease, generation=ANY_GENERATION))
-
-
-# Turns among the processes of one lease
-
-_TURN_PREFIX = "lock-turn-"
-
-
-class Turn:
-    """Makes the processes that were handed one lease take turns on paths. The board would grant a path to all of them.
-
-    A turn is a file that names its paths, and counts for as long as its process has it open. A process writes its own
-    file before it reads the others. So of two that begin together, at least one sees the other and steps back.
-    """
-
-    def __init__(self, handle: str, paths: Sequence[str]) -> None:
-        self._paths, self._pid = paths, os.getpid()
-        descriptor, name = tempfile.mkstemp(prefix=_TURN_PREFIX, dir=lease_dir(handle))
-        self._path, self._file = Path(name), os.fdopen(descriptor, "wb", buffering=0)
-
-    def begin(self) -> bool:
-        """Return whether no other process is in the way. The caller ends the turn in either case."""
-        if sys.platform != "win32":
-            fcntl.flock(self._file, fcntl.LOCK_EX)
-        host = socket.gethostname()  # Containers that share the directory have equal process ids.
-        self._file.write(json.dumps([[host, self._pid], self._paths]).encode())
-        for path in self._path.parent.glob(f"{_TURN_PREFIX}*"):
-            # A file that is gone has ended. The process of one that is incomplete has yet to look, and will see ours.
-            with suppress(FileNotFoundError, PermissionError, ValueError):
-                (their_host, pid), paths = json.loads(path.read_bytes())
-                # The blocks of one process keep each other out by other means. An ancestor's may be waiting for us.
-                passes = their_host == host and (pid == self._pid or pid in _ancestors(os.getppid()))
-                if not passes and overlap(paths, self._paths) and _is_open(path):
-                    return False
-        return True
-
-    def end(self) -> None:
-        """End the turn. A forked child leaves that to its parent."""
-        if self._pid == os.getpid():
-            self._file.close()
-            with suppress(OSError):
-                self._path.unlink()
-
-
-@cache
-def _ancestors(parent: int) -> frozenset[int]:
-    """Return the parent and the processes above it, as far as the system shows them."""
-    found: set[int] = set()
-    with suppress(OSError, ValueError):
-        while parent and parent not in found:
-            found.add(parent)
-            parent = _parent_of(parent)
-    return frozenset(found)
-
-
-def _parent_of(pid: int) -> int:
-    if sys.platform == "win32":
-        return 0
-    elif sys.platform == "linux":
-        _state, parent, *_ = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
-        return int(parent)
-    else:
-        return int(subprocess.run(["ps", "-o", "ppid=", "-p", str(pid)], capture_output=True, check=False).stdout)
-
-
-def _is_open(path: Path) -> bool:
-    try:
-        if sys.platform == "win32":
-            path.unlink()  # Windows refuses that for an open file.
-        else:
-            with path.open("rb") as file:
-                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except (BlockingIOError, PermissionError):
-        return True
-    return False
 
 
 # Waiting for a lock
@@ -458,8 +366,8 @@ class _Block:
         while not (is_claimed_here or self.ended):
             self._turn = Turn(claim.lease, self.paths)
             if self._turn.begin():
+                claim.enclosing = self._turn.enclosing
                 return
-            self._turn.end()
             await asyncio.sleep(random.uniform(0, TURN_POLL))
 
     async def tell_of_wait(self) -> None:

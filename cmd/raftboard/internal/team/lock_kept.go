@@ -77,14 +77,27 @@ func (p turnPlace) rewrite(r record) error {
 
 func (r record) isKept() bool { return len(r.Keepers) > 0 }
 
-// keptAround returns the files of the kept turns that this process is inside.
+// keeper returns the process whose descendants are inside the turn, or 0 if there is none on this host.
+func (r record) keeper() int {
+	if r.isKept() {
+		return r.Keepers[0].ID
+	}
+	if host, _ := os.Hostname(); r.Host == host { // containers that share the directory have equal process ids
+		return r.Process
+	}
+	return 0
+}
+
+func (r record) hasKeeper() bool { return r.keeper() != 0 }
+
+// keptAround returns the files of the turns that this process is inside, because one of its ancestors keeps them.
 func keptAround(turns []record) (files []string) {
-	if !slices.ContainsFunc(turns, record.isKept) {
+	if !slices.ContainsFunc(turns, record.hasKeeper) {
 		return nil
 	}
 	for p, found := platform.FindProcess(os.Getppid()); found && p.ID > 0; p, found = platform.FindProcess(p.Parent) {
 		for _, r := range turns {
-			if r.isKept() && r.Keepers[0].ID == p.ID {
+			if r.keeper() == p.ID {
 				files = append(files, r.file)
 			}
 		}

@@ -46,13 +46,17 @@ func turnInside(file, loop string) (turnPlace, bool) {
 	return turnPlace{dir: filepath.Dir(file), loop: loop, within: append(outer.Within, filepath.Base(file))}, err == nil && outer.Loop == loop
 }
 
-// record is the content of a turn's file.
+// record is the content of a turn's file. Python's _lock_turns.py reads and writes these files too.
 type record struct {
 	Loop    string
 	Paths   []string
 	Within  []string
 	Waits   bool               // the turn has not begun; others read it only to find a deadlock
 	Keepers []platform.Process // of a kept turn, the nearest first
+
+	// A Python block cannot name its turn to the commands that it starts. So it names its process, whose descendants are inside the turn.
+	Host    string `json:",omitempty"`
+	Process int    `json:",omitempty"`
 
 	file string
 }
@@ -171,15 +175,15 @@ func (p turnPlace) Take(ctx context.Context, paths []string, wait time.Duration,
 	}
 }
 
-// Check returns a *busyTurn if another command of the loop holds one of the paths. A kept turn counts as the whole loop's here, because
-// an agent may lock in one shell, and commit in another.
+// Check returns a *busyTurn if another command of the loop holds one of the paths. A kept turn, or one of Python, counts as the whole
+// loop's here, because an agent may lock in one shell, and commit in another.
 func (p turnPlace) Check(ctx context.Context, paths []string) error {
 	if _, err := os.Lstat(p.dir); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return p.guarded(ctx, func() error {
 		others, err := p.liveRecords()
-		others = slices.DeleteFunc(others, record.isKept)
+		others = slices.DeleteFunc(others, record.hasKeeper)
 		if busy := obstacle(others, record{Paths: paths, Within: p.within}); busy != nil {
 			return busy
 		}
