@@ -46,7 +46,7 @@ from ._lease import AsyncLease, ItemGrant
 from ._patterns import queue_pattern
 from ._presence import Slot
 from ._queue import QueueCalls
-from ._records import Object, Result, encode, millis
+from ._records import Object, Result, encode, limit_millis, millis
 from ._request import Request, post
 from ._session import MAX_BODY_BYTES, Session
 from ._slots import SlotClaim
@@ -83,7 +83,7 @@ class BatchCalls(QueueCalls):
             next=await self._run(queue_pattern(self._session, pattern)),
             ttl_ms=millis(ttl),
             max_attempts=attempt_limit(max_attempts),
-            time_limit_ms=millis(time_limit) or None,
+            time_limit_ms=limit_millis(time_limit),
             retries_alone=retries_alone or None,
         )
         async with claim.scope(self._run):

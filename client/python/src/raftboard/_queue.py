@@ -22,7 +22,7 @@ from ._job_posts import between_waits, child_members, parent_of_post, posting_as
 from ._lease import AsyncLease, ItemGrant, handle_of
 from ._origin import inherited_depth
 from ._patterns import pattern_in_key, queue_pattern
-from ._records import Object, Result, Step, encode, given, millis
+from ._records import Object, Result, Step, encode, given, limit_millis, millis
 from ._request import Request, get
 from ._rules import Counts
 from ._scope import Patterns, scope_patterns
@@ -234,7 +234,7 @@ class QueueCalls(Client):
             ttl_ms=millis(ttl),
             takeover=takeover,
             max_attempts=attempt_limit(max_attempts),
-            time_limit_ms=millis(time_limit) or None,
+            time_limit_ms=limit_millis(time_limit),
         )
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)

@@ -39,7 +39,14 @@ def given(**members: Any) -> Object:
 
 def millis(seconds: float | None) -> int | None:
     """Convert to milliseconds. Round up, because a short time must not become 0, which nodes read as "not given"."""
+    if seconds is not None and not math.isfinite(seconds):
+        raise ValueError(f"a duration of {seconds} is not possible here: give a finite number of seconds")
     return None if seconds is None else math.ceil(seconds * 1000)
+
+
+def limit_millis(seconds: float | None) -> int | None:
+    """Convert a time limit. The result is None for 0 and for math.inf, which set no limit."""
+    return None if seconds == math.inf else millis(seconds) or None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -241,6 +248,7 @@ class Landing(Record):
     The changes have *landed* once `commit` is on `branch`, and only then is `stage` "landed". `files` has the names
     of the first changed files. `ref` is the Git ref of any saved work. `ignored` lists some new files that Git ignores,
     which never land. `only_on` is the host whose clone has `ref`, if the remote lacks it.
+    The stage becomes "dropped" if landing is resumed on a branch that has lost the commit.
     """
 
     stage: str

@@ -49,7 +49,7 @@ from ._job_context import writes_under
 from ._lease import AsyncLease
 from ._patterns import refuse_list
 from ._presence import Presence, Slot
-from ._records import Object, given, millis
+from ._records import Object, given, limit_millis, millis
 from ._request import Request
 from ._rules import Queue
 from ._scope import check_scope, may_have_copy, running_scoped, withhold_input
@@ -242,7 +242,7 @@ class BaseWorker(ABC):
         )
 
     def _own_terms(self) -> Object:
-        return given(ttl_ms=millis(self.options.ttl), time_limit_ms=millis(self.options.time_limit) or None)
+        return given(ttl_ms=millis(self.options.ttl), time_limit_ms=limit_millis(self.options.time_limit))
 
     @property
     def _stopping(self) -> bool:
