@@ -205,6 +205,8 @@ export function steeringTests() {
     const page = await open(t, "graph/item?key=claims/index");
     await see(page, "1 prerequisite · 1,000 unfinished dependents");
     await see(page, "994 more");
+    assert.equal(await page.locator(".dependencies path.either").count(), 1);
+    await see(page, "which may be of either kind");
     await audit(page, "graph");
     await button(page, "Show more").click();
     await see(page, "800 more");

@@ -45,14 +45,15 @@ function boxOf(node) {
 function boxesAndEdges({ nodes, edges }) {
   const [{ key, more_prerequisites, more_dependents }] = nodes;
   const boxes = nodes.map(boxOf);
+  /** @type {{from: string, to: string, kind: string}[]} */
   const all = [...edges];
   if (more_prerequisites) {
     boxes.push({ id: "<", level: -1, label: `${number(more_prerequisites)} more`, word: "not shown", tone: "plain more" });
-    all.push({ from: "<", to: key, kind: "needs" });
+    all.push({ from: "<", to: key, kind: "either" });
   }
   if (more_dependents) {
     boxes.push({ id: ">", level: 1, label: `${number(more_dependents)} more`, word: "not shown", tone: "plain more" });
-    all.push({ from: key, to: ">", kind: "needs" });
+    all.push({ from: key, to: ">", kind: "either" });
   }
   return { boxes, edges: all };
 }
@@ -147,7 +148,7 @@ export function Dependencies({ name }) {
   return card(
     "Dependencies",
     html`<${Drawing} graph=${graph} />
-    <footer><small>A solid arrow leads to an item that needs the other to be done. A dashed one leads to an item that runs after the other has ended in any way.</small></footer>`,
+    <footer><small>A solid arrow leads to an item that needs the other to be done. A dashed one leads to an item that runs after the other has ended in any way.${cut && " A dotted one stands for items that are not shown, which may be of either kind."}</small></footer>`,
     html`<small>${plural(before, "prerequisite")} · ${plural(behind, "unfinished dependent")}</small>
     ${(cut || expanded) && html`<button type="button" onClick=${() => setExpanded(!expanded)}>${expanded ? "Show fewer" : "Show more"}</button>`}`,
   );
