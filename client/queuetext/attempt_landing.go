@@ -43,6 +43,8 @@ func Landing(l *wirepb.Landing, files int) string {
 		text = "cannot land on " + l.Branch + " yet" + labelled(": ", l.Problem)
 	case landnote.Landed:
 		text = fmt.Sprintf("landed on %s as %.12s", l.Branch, l.Commit)
+	case landnote.Dropped:
+		text = "had landed, but its commit was dropped from " + l.Branch
 	case landnote.Unchanged:
 		text = "changed no file"
 	case landnote.Saved:

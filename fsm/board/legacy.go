@@ -20,6 +20,9 @@ type leveled interface{ AtLevel(level uint32) bool }
 // removedItemsTakeLateWork tells whether an attempt at a deleted or purged item may store partial work once its key is in use again.
 func removedItemsTakeLateWork(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 
+// onlyOwnersWriteNotes tells whether not even an administrator may correct the review note of another's attempt.
+func onlyOwnersWriteNotes(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
+
 // refusalsNameAnyDependent tells whether a limited credential that deletes a needed item is told which items need it.
 func refusalsNameAnyDependent(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 

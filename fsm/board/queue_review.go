@@ -131,7 +131,7 @@ func lostBetweenJobs(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool
 }
 
 // mayReview returns a refusal or nil. A step of a review needs the current lease. A note or files without a step may also come
-// from the owner of an attempt that has ended.
+// from the owner of an attempt that has ended, and a note alone from an administrator.
 func mayReview(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	if o.Step != boardpb.ReviewStep_REVIEW_STEP_UNSPECIFIED {
 		return OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation})
@@ -139,10 +139,19 @@ func mayReview(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	switch p := attempts.Find(x.Lease(o.Key), o.Generation); {
 	case p == nil:
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: fieldAttempt, Key: o.Key, YourGeneration: o.Generation}
-	case p.Owner != Caller(x):
+	case p.Owner != Caller(x) && !correctsNote(x, o, p):
 		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: fieldAttempt, Key: o.Key, YourGeneration: o.Generation, Holder: p.Owner}
 	}
 	return nil
+}
+
+// correctsNote tells whether an orchestrator or an operator only replaces the note of an attempt that has ended. Whoever manages a
+// branch must be able to do that, because a note goes on naming commits and refs after they are gone.
+func correctsNote(x *state.Txn, o *boardpb.Review, p *boardpb.Previous) bool {
+	actor := x.Command().Actor
+	isAdmin := state.HasRole(actor, boardpb.Role_ROLE_ORCHESTRATOR) || state.HasRole(actor, boardpb.Role_ROLE_OPERATOR)
+	hasOnlyNote := len(o.Note) > 0 && len(o.FailedFiles)+len(o.CarriedFiles) == 0 && !o.RefundIfLost
+	return isAdmin && hasOnlyNote && p.EndedBy != boardpb.EndedBy_ENDED_BY_UNSPECIFIED && !onlyOwnersWriteNotes(x)
 }
 
 // checkGrowth refuses this Txn's changes to reviews and pointers if they increase the memory in use, and fits says that there

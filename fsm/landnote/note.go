@@ -10,6 +10,7 @@ const (
 	Unchanged = "unchanged"
 	Saved     = "saved"
 	Abandoned = "abandoned" // no worker writes it: the attempt ended in one of the first three stages
+	Dropped   = "dropped"   // no worker writes it: see Note.Dropped
 )
 
 // Note is what a worker says of one attempt. To land is to get the attempt's commit onto the target branch.
@@ -24,6 +25,9 @@ type Note struct {
 	OnlyOn       string   `json:"only_on,omitempty"` // the host that has Ref, if the remote does not
 	Problem      string   `json:"problem,omitempty"`
 	Ignored      []string `json:"ignored,omitempty"` // new files that Git ignores, in brief
+
+	// Dropped says that the branch lacked the landed commit when landing was last resumed, as after a force push.
+	Dropped bool `json:"dropped,omitempty"`
 
 	// With parallel checks, the items that are to land after this one build on the commit Proposed, or go ahead of this item
 	// if Aside is set. Until one of the two is set, they wait.

@@ -16,6 +16,7 @@ function sentence({ stage, branch, commit, problem }) {
     checking: html`Is being checked to land on ${name}`,
     held_up: html`Cannot land on ${name} yet: <bdi>${visible(problem)}</bdi>`,
     landed: html`Landed on ${name} as <span class="key" title=${commit}>${commit?.slice(0, 12)}</span>`,
+    dropped: html`Had landed, but its commit was dropped from ${name}`,
     unchanged: "Changed no file",
     saved: "Did not land, but its work is saved",
     abandoned: "Did not land. The next worker in its clone saves any work",

@@ -17,7 +17,7 @@ export const focusHeading = () => document.querySelector("h1")?.focus();
 const TONES = Object.entries({
   good: "done complete completed phase_complete healthy leader valid landed usable",
   busy: "held working open claim reclaim in_progress phase_lock lock unread checking",
-  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused rests_on_invalidated sources_unknown flagged held_up abandoned rests drains retrying ride-out looping outdated incomplete no_worker",
+  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused rests_on_invalidated sources_unknown flagged held_up abandoned dropped rests drains retrying ride-out looping outdated incomplete no_worker",
   bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected asking question backs_off slot_fails down full no_store not_shared wrong_store timed_out wrong_person missing",
   pending: "blocked waiting sleeping waited expected",
   withdrawn: "cancelled cancel revoked erase",

@@ -77,6 +77,9 @@ func landingOf(l *boardpb.Lease, stored *boardpb.ReviewNote) *wirepb.Landing {
 		out.Files, out.FilesChanged = nil, 0
 	case landnote.Landed:
 		out.Commit = note.Commit
+		if note.Dropped {
+			out.Stage = landnote.Dropped
+		}
 	case landnote.Abandoned:
 		out.Ref = note.Ref
 	case landnote.HeldUp:

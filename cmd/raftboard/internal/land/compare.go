@@ -190,6 +190,7 @@ func (b *Branch) compareItems(ctx context.Context, s *State, head string) error 
 			// commit, or if this clone has no tip to check against.
 			if oldBaselineMs > 0 || !hasTip || q.contains(s.Tip, m.commit) {
 				s.OnlyOnBoard = append(s.OnlyOnBoard, m.Key)
+				s.dropped = append(s.dropped, m.attemptID)
 				s.baseline.Dropped = true
 				// The baseline stays before the dropped commit, so that later comparisons still find it.
 				s.baseline.WallMs = min(cmp.Or(s.baseline.WallMs, m.wallMs), m.wallMs-1)

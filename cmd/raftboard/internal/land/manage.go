@@ -31,6 +31,7 @@ type State struct {
 	tip      tip
 	baseline baseline
 	commits  map[string]string // the commit of each item in OnlyOnBranch
+	dropped  []attemptID       // the attempts that landed the commits of OnlyOnBoard, unless their items are gone
 	foreign  bool              // the remote has no start ref of this landing, so it may be the wrong repository
 }
 
@@ -147,6 +148,9 @@ func (b *Branch) Resume(ctx context.Context, may Decisions) (State, error) {
 		if err == nil {
 			err = b.begin(ctx, s.tip, b.Board.Incarnation(), s.baseline)
 		}
+		if err == nil {
+			b.warnOfNotes(ctx, b.noteDropped(ctx, s))
+		}
 		if !errors.Is(err, errTipMoved) {
 			return s, explainRemote(err)
 		}
@@ -231,14 +235,21 @@ func (b *Branch) Forget(ctx context.Context, may Decisions) (State, error) {
 		return s, err
 	}
 	var deletions []string
+	gone := map[string]bool{}
 	for name := range refs {
 		deletions = append(deletions, ":"+b.refs()+name)
+		gone[b.refs()+name] = true
 	}
 	local, err := b.clone.localRefs(ctx, b.refs())
 	for name := range local {
 		b.clone.forgetRefusal(b.refs() + name)
+		gone[b.refs()+name] = true
 	}
-	return s, errors.Join(err, b.clone.moveRefs(ctx, deletions...), b.clone.deleteRefs(ctx, b.refs()))
+	err = errors.Join(err, b.clone.moveRefs(ctx, deletions...), b.clone.deleteRefs(ctx, b.refs()))
+	if err == nil {
+		b.warnOfNotes(ctx, b.noteGoneRefs(ctx, gone))
+	}
+	return s, err
 }
 
 // checkIdle refuses while an item is being worked on for the branch.
