@@ -27,5 +27,5 @@ func CheckLevel(c *boardpb.Command, level uint32) *boardpb.Result {
 	}
 	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: uint64(RequiredLevel(c)),
 		Message: fmt.Sprintf("this needs feature level %d, and the cluster is at level %d", RequiredLevel(c), level)},
-		hint.New("upgrade all nodes; {status} shows which ones hold the level back"))
+		hint.RaiseLevel())
 }

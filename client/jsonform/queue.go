@@ -30,6 +30,8 @@ func Withdrawn(q *wirepb.QueueAnswer) (o Object) {
 	if w := q.GetWithdrawn(); w != nil {
 		counts := Obj("outdated", w.Outdated, "invalidated", w.Invalidated, "moot_done", w.MootDone, "moot_cancelled", w.MootCancelled,
 			"outdated_jobs", w.OutdatedJobs)
+		counts.AddSet("erased", w.Erased)
+		counts.AddSet("without_input", w.WithoutInput)
 		counts.AddSet("remedy", hint.Shell(w.Remedy))
 		o.Add("withdrawn", counts)
 	}

@@ -100,6 +100,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	}
 	o.AddSet("held_back", row.GetHeldBack())
 	o.AddSet("rule", row.GetRule())
+	o.AddSet("waits_for_room", row.GetWaitsForRoom())
 	o.AddSet("retried", retried(l.GetRetried()))
 	o.AddSet("time_limit_ms", l.GetTimeLimitMs())
 	o.AddSet("has_attachments", l.GetHasAttachments())

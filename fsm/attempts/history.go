@@ -29,7 +29,7 @@ func Listed(l *boardpb.Lease) []*boardpb.Previous {
 
 // Derived makes a log for an attempt that has no stored one. It uses what the lease and the loop (the worker's session) still say.
 func Derived(b Board, l *boardpb.Lease, p *boardpb.Previous) *boardpb.AttemptLog {
-	log := &boardpb.AttemptLog{Key: l.Key, Generation: p.Generation, Number: numberOf(l, p.Generation), Process: b.Loop(p.Loop).GetProcess(),
+	log := &boardpb.AttemptLog{Key: l.Key, Generation: p.Generation, Number: numberOf(b, l, p.Generation), Process: b.Loop(p.Loop).GetProcess(),
 		Ended: p.EndedBy != boardpb.EndedBy_ENDED_BY_UNSPECIFIED}
 	if p.Generation == l.Generation {
 		log.BeganWallMs = l.AcquiredWallMs
@@ -41,17 +41,18 @@ func Derived(b Board, l *boardpb.Lease, p *boardpb.Previous) *boardpb.AttemptLog
 func used(l *boardpb.Lease) uint32 { return leaseinfo.UsedAttempts(l) }
 
 // numberOf returns the number of an attempt, which it finds by counting back from the newest. A refunded attempt has no number
-// and gets 0. The count stops at a release that is not marked as refunded, because below feature level 6 the record does not say
-// whether a release counted. That attempt and all older ones get 0 too.
-func numberOf(l *boardpb.Lease, generation uint64) uint32 {
+// and gets 0. Below feature level 6, the record did not say whether a release counted. So the count stops at a release that is not
+// marked as refunded, unless the item's total shows that it counted. That attempt and all older ones get 0 too.
+func numberOf(b Board, l *boardpb.Lease, generation uint64) uint32 {
 	n := used(l)
+	releasesCounted := !releasesLoseNumbers(b) && n == unrefunded(l)
 	for _, p := range Listed(l) {
 		// DroppedAfter counts later attempts that the list no longer holds.
 		n -= min(n, p.DroppedAfter)
 		switch {
 		case p.Refunded:
 			continue
-		case n == 0 || p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED:
+		case n == 0, p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && !releasesCounted:
 			return 0
 		case p.Generation == generation:
 			return n
@@ -59,6 +60,17 @@ func numberOf(l *boardpb.Lease, generation uint64) uint32 {
 		n--
 	}
 	return 0
+}
+
+// unrefunded counts the listed attempts that are not marked as refunded, and those that have left the list between them.
+func unrefunded(l *boardpb.Lease) (n uint32) {
+	for _, p := range Listed(l) {
+		n += p.DroppedAfter
+		if !p.Refunded {
+			n++
+		}
+	}
+	return n
 }
 
 // Outdates tells whether the dependent item, which is done or held, began with a result of the source item that is no longer current.

@@ -18,6 +18,9 @@ import (
 // failsWithoutEnd tells whether a claim without a limit lets an item fail any number of times.
 func failsWithoutEnd(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 
+// releasesLoseNumbers tells whether an attempt has no number if its log is first stored after its release.
+func releasesLoseNumbers(b Board) bool { return !b.AtLevel(state.Level7) }
+
 // linksLeaveSharedLog tells whether a log does not record the other items whose reports link to it.
 func linksLeaveSharedLog(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 

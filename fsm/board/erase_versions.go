@@ -36,5 +36,5 @@ func withErasedInput(rows []WhyRow, l *boardpb.Lease) []WhyRow {
 		rows[i].Wording = nil
 	}
 	return append(rows, WhyRow{What: "input", About: "it was erased, so the item can run only after an edit has given it a new value",
-		Wording: hint.New("{history $key}", l.Key)})
+		Wording: hint.New("{edit-value $key}", l.Key)})
 }

@@ -6,6 +6,7 @@ import (
 	"raftboard/fsm/leaseinfo"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // An item "has finished work" if its job has run, and only storing or merging the result has failed. Finishing such an item
@@ -47,6 +48,16 @@ func finishedOn(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
 		return leaseinfo.AnyHost
 	}
 	return l.FinishedOn // whatever an earlier attempt has left
+}
+
+// whyFinished takes the place of the row about a budget for an item with finished work.
+func whyFinished(l *boardpb.Lease) WhyRow {
+	worker := "a worker on " + l.FinishedOn + ", which has its output"
+	if l.FinishedOn == leaseinfo.AnyHost {
+		worker = "a worker that lands its changes"
+	}
+	return WhyRow{What: "finished", About: "its job has run, so no budget holds it back; it needs only " + worker,
+		Wording: hint.New("{work $key -- CMD}", l.Key)}
 }
 
 func hasReportedCost(x *state.Txn, l *boardpb.Lease) bool {

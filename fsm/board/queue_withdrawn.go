@@ -39,7 +39,23 @@ type Withdrawn struct {
 	OutdatedJobs            uint64           // unfinished items
 	Remedy                  *boardpb.Wording // for the outdated and invalidated ones; nil if there are none
 
-	Erased uint64 // a part of Invalidated
+	Erased       uint64 // a part of Invalidated
+	WithoutInput uint64 // those of Outdated and Invalidated that need a new input
+}
+
+// NeedsNewInput tells whether an item's result no longer stands, and it can run again only after an edit has replaced its input.
+func NeedsNewInput(b *state.Board, l *boardpb.Lease) bool {
+	standing := lineage.StandingOf(l)
+	canBeRedone := standing == lineage.Outdated || standing == lineage.Invalidated
+	return canBeRedone && (marktext.NeedsNewInput(l) || inputHeader(b, l).GetErased())
+}
+
+// RemedyOf is marktext.Remedy for a caller that can look at the item's input.
+func RemedyOf(b *state.Board, l *boardpb.Lease) *boardpb.Wording {
+	if NeedsNewInput(b, l) {
+		return marktext.RemedyByEdit(l)
+	}
+	return marktext.Remedy(l)
 }
 
 // WithdrawnOf reads only the items that it counts. If the pattern is a key, the reader wants that very item, so it is never moot.
@@ -47,8 +63,12 @@ func WithdrawnOf(b *state.Board, p state.Pattern) (w Withdrawn) {
 	if handsOnOutdatedResults(b) {
 		return w
 	}
-	var outdated, invalidated *boardpb.Lease // the first of each
+	var outdated, invalidated, withoutInput *boardpb.Lease // the first of each
 	b.WithdrawnItems(p.Prefix(), func(key string, l *boardpb.Lease) bool {
+		if p.Match(key) && NeedsNewInput(b, l) {
+			w.WithoutInput++
+			withoutInput = cmp.Or(withoutInput, l)
+		}
 		switch standing := lineage.StandingOf(l); {
 		case !p.Match(key):
 		case standing == lineage.Invalidated:
@@ -70,11 +90,12 @@ func WithdrawnOf(b *state.Board, p state.Pattern) (w Withdrawn) {
 		}
 		return strings.HasPrefix(key, p.Prefix())
 	})
-	// An invalidated result goes first, because the outdated ones may be made from it.
-	if first := cmp.Or(invalidated, outdated); first != nil {
-		w.Remedy = marktext.Remedy(first)
+	// These go first, because the outdated ones may be made from them, and a retry of all that is outdated does not mend them.
+	cause := cmp.Or(withoutInput, invalidated)
+	if first := cmp.Or(cause, outdated); first != nil {
+		w.Remedy = RemedyOf(b, first)
 	}
-	if invalidated == nil && w.Outdated+w.OutdatedJobs > 1 {
+	if cause == nil && w.Outdated+w.OutdatedJobs > 1 {
 		w.Remedy = hint.New("to redo the outdated items: {retry-all-outdated $pattern}; to use them as they are: {accept-all $pattern}", p.String())
 	}
 	return w

@@ -106,8 +106,8 @@ func upgradeFloor(s *state.State) uint64 {
 // checkBudget refuses a budget that is out of range. follows names the resource of a node from which the default is derived.
 func checkBudget(field, follows string, bytes uint64) *boardpb.Result {
 	if bytes != 0 && (bytes < state.MinMemoryBudget || bytes > state.MaxMemoryBudget) {
-		return bad(field, "%s; give %s to %s, or 0 to follow the %s of the smallest member",
-			mebibytes(bytes), mebibytes(state.MinMemoryBudget), mebibytes(state.MaxMemoryBudget), follows)
+		return bad(field, "%d bytes; give %s to %s, or 0 to follow the %s of the smallest member",
+			bytes, mebibytes(state.MinMemoryBudget), mebibytes(state.MaxMemoryBudget), follows)
 	}
 	return nil
 }

@@ -101,17 +101,33 @@ func whyFull(b *state.Board, item *boardpb.Lease) []WhyRow {
 	if left == 0 {
 		about = append(about, limit+" is used up")
 	}
-	for _, note := range b.UnfitWork() {
-		isOfLastAttempt := note.Key == item.Key && note.Generation == item.Generation
-		if isOfLastAttempt && note.UnfitBytes > left {
-			about = append(about, fmt.Sprintf("a %s of %d bytes was refused for lack of room", note.Reason, note.UnfitBytes))
-			break
-		}
+	if note := unfitNoteOf(b, item, left); note != nil {
+		about = append(about, fmt.Sprintf("a %s of %d bytes was refused for lack of room", note.Reason, note.UnfitBytes))
 	}
 	if len(about) == 0 {
 		return nil
 	}
 	return []WhyRow{{What: "full", About: strings.Join(about, ", and "), Wording: hint.New("{stats-room}")}}
+}
+
+// WaitsForRoom tells whether the holder of an item has brought a result or a step that still does not fit.
+func WaitsForRoom(b *state.Board, item *boardpb.Lease) bool {
+	if item.Status() != boardpb.ItemStatus_ITEM_STATUS_HELD {
+		return false
+	}
+	_, left := nearestLimit(b)
+	return left < ampleRoom && unfitNoteOf(b, item, left) != nil
+}
+
+// unfitNoteOf returns the note of work of an item's last attempt that needs more than the bytes that are left, or nil.
+func unfitNoteOf(b *state.Board, item *boardpb.Lease, left uint64) *boardpb.Event {
+	for _, note := range b.UnfitWork() {
+		isOfLastAttempt := note.Key == item.Key && note.Generation == item.Generation
+		if isOfLastAttempt && note.UnfitBytes > left {
+			return note
+		}
+	}
+	return nil
 }
 
 // nearestLimit names the limit with the least room, and says how many bytes fit under it without its reserve.

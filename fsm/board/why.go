@@ -57,6 +57,9 @@ func Why(b *state.Board, key string) (rows []WhyRow, r *boardpb.Result) {
 	rows = append(rows, whyEntry(space, key, k))
 	if k == nil && mayBePurged(b) {
 		rows[0].About += ", or purged"
+		if space.GetKeepMs() > 0 {
+			rows[0].About += ", or expired by keep_ms"
+		}
 	}
 	if space.Mode == boardpb.Mode_MODE_LEASED {
 		rows = append(rows, whyLease(b, key, shown(b, b.Lease(key)))...)
@@ -148,6 +151,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if inputHeader(b, l).GetErased() {
 		rows = withErasedInput(rows, l)
 	}
+	rows = append(rows, whyResultIsGone(b, l)...)
 	rows = append(rows, whyDisk(l)...)
 	rows = append(rows, whyRetries(l)...)
 	rows = append(rows, whyEdited(l)...)

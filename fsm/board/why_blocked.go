@@ -171,7 +171,14 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if l.GetHasAttachments() && l.State == free {
 		rows = append(rows, WhyRow{What: "files", About: "its input has files, so only " + newerWorkers + " can claim it; older ones pass over it"})
 	}
-	if hold := b.HoldOn(key); hold.Why != "" && (l == nil || l.State == free) {
+	hold := b.HoldOn(key)
+	if hasFinishedWork := l.GetFinishedOn() != "" && l.State == free; hasFinishedWork && hold.Budget != nil {
+		hold = b.HoldBesideBudgets(key)
+		if hold.Why == "" {
+			rows = append(rows, whyFinished(l))
+		}
+	}
+	if hold.Why != "" && (l == nil || l.State == free) {
 		row := WhyRow{What: "limited", Who: hold.Rule.Author, Since: hold.Rule.WallMs, About: holdText(hold), Wording: hint.New("{queue-list}")}
 		if hold.Budget != nil && !b.Scope().Covers(hold.Rule.Pattern) { // the sums would tell of the rule's other items
 			row.About = hold.Rule.Pattern + " has no room in its budget " + budgettext.Format(hold.Budget.Budget)

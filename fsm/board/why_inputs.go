@@ -21,11 +21,28 @@ func whyInputs(b *state.Board, l *boardpb.Lease) []WhyRow {
 	for _, gap := range marktext.Missing(lineage.Gaps(l)) {
 		rows = append(rows, WhyRow{What: whatOfGaps(l), About: gap})
 	}
+	mayLackInput := lineage.Gaps(l).GetGone()+lineage.Gaps(l).GetPerhapsGone() > 0 || marktext.LacksInput(l)
+	if mayLackInput && setsKeepMs(b.Head().GetSettings()) {
+		rows = append(rows, WhyRow{What: "expiry", About: "an input that is gone may have expired by keep_ms", Wording: hint.New("{schema}")})
+	}
 	rows = append(rows, whyDoubtfulInput(b, l)...)
 	if entry := l.Lineage.GetSparedFor(); entry != "" {
 		rows = append(rows, WhyRow{What: "kept", About: "retention keeps its files for an item that comes after " + entry})
 	}
 	return rows
+}
+
+// whyResultIsGone is the row of a done item whose result the board has removed.
+func whyResultIsGone(b *state.Board, l *boardpb.Lease) []WhyRow {
+	ref, _ := state.ParseRef(l.ResultRef)
+	if l.State != done || l.ResultRef == "" || !b.Scope().Reaches(ref.Key) || hasVersion(b, l.ResultRef) {
+		return nil
+	}
+	about := "the board no longer has " + l.ResultRef
+	if space := b.Schema().Find(ref.Key); space != nil && space.GetKeepMs() > 0 {
+		about += ", which has expired by keep_ms or was deleted"
+	}
+	return []WhyRow{{What: "result", About: about}}
 }
 
 // whatOfGaps heads the rows about what an item's input lacks.
@@ -77,6 +94,9 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) []WhyRow {
 	case row.What == "": // the attempt that has the outdated input has not completed the item
 		row.What, row.About = marktext.WordOutdated, marktext.Outdated(source)
 	case standing == lineage.Moot:
+	case NeedsNewInput(b, l):
+		row.About += "; give it a new input before you redo it"
+		row.Wording = hint.New("{edit-value $key}", l.Key)
 	case outdatedJobOf(b, l) != nil && b.Scope().Reaches(l.Lineage.OutdatedJob):
 		row.About += "; it follows when you mend that job"
 		row.Wording = hint.New("{why $key}", l.Lineage.OutdatedJob)

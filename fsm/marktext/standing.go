@@ -66,7 +66,7 @@ func Cause(l *boardpb.Lease) string {
 	case standing == lineage.Moot:
 		return "a trigger posted it for a record that was sent back or invalidated"
 	case l.GetLineage().GetWithdrawn() == boardpb.Lineage_WITHDRAWN_INPUT:
-		return "its input was invalidated, or cites a record that was"
+		return "its input was invalidated or erased, or cites a record that was"
 	case l.GetLineage().GetOutdatedJob() != "":
 		return "it descends from a job whose work is outdated"
 	case l.GetLineage().GetBeganEarly():
@@ -82,6 +82,9 @@ func Remedy(l *boardpb.Lease) *boardpb.Wording {
 	if LacksInput(l) {
 		return hint.New("restore its input and run {retry $key}, or let it run without: {accept $key}", l.Key)
 	}
+	if NeedsNewInput(l) {
+		return RemedyByEdit(l)
+	}
 	switch lineage.StandingOf(l) {
 	case lineage.Invalidated:
 		return hint.New("to redo it: {retry-done $key}", l.Key)
@@ -89,6 +92,19 @@ func Remedy(l *boardpb.Lease) *boardpb.Wording {
 		return hint.New("use the item that is posted in its place; to read this result all the same: {result-outdated $key}", l.Key)
 	}
 	return hint.New("to redo it: {retry-outdated $key}; to use it as it is: {accept $key}", l.Key)
+}
+
+// NeedsNewInput tells whether the record of a done item shows that its input was invalidated or erased. A retry would not run it.
+func NeedsNewInput(l *boardpb.Lease) bool {
+	return l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && l.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_INPUT
+}
+
+// RemedyByEdit is Remedy for a done item that can run again only with a new input.
+func RemedyByEdit(l *boardpb.Lease) *boardpb.Wording {
+	if lineage.StandingOf(l) == lineage.Invalidated {
+		return hint.New("to redo it, give it a new input with {edit-value $key}, and then run {retry-done $key}", l.Key)
+	}
+	return hint.New("to redo it, give it a new input with {edit-value $key}, and then run {retry-outdated $key}; to use it as it is: {accept $key}", l.Key)
 }
 
 // ResultRow is the row of an item in a list of results.

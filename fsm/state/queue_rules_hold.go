@@ -147,14 +147,22 @@ func (x *Txn) areLocksOfJob(keys []string, p Pattern) (runsJob bool) {
 }
 
 // HoldOn is what keeps a free key from being granted now.
-func (b *Board) HoldOn(key string) (h Hold) {
+func (b *Board) HoldOn(key string) Hold { return b.holdOn(key, RuleState.holdOnOneFreeKey) }
+
+// HoldBesideBudgets is HoldOn for an item that needs no room in a budget.
+func (b *Board) HoldBesideBudgets(key string) Hold {
+	const newGrants, newLeases = 1, 1 // what a claim of the item would add
+	return b.holdOn(key, func(r RuleState) Hold { return r.holdWithoutBudgets(newGrants, newLeases) })
+}
+
+func (b *Board) holdOn(key string, holdOf func(RuleState) Hold) (h Hold) {
 	for _, r := range b.RuleStates() {
 		if !r.Matcher.Match(key) {
 			continue
 		}
-		h = h.or(r.holdOnOneFreeKey())
+		h = h.or(holdOf(r))
 		if r.Each != nil {
-			h = h.or(b.GroupState(r, r.GroupOf(key)).holdOnOneFreeKey())
+			h = h.or(holdOf(b.GroupState(r, r.GroupOf(key))))
 		}
 	}
 	return h

@@ -59,7 +59,7 @@ func queueRoutes() group {
 		"SharedBudget":   "name",
 		"QueueBudget":    "text name limit:number per_ms?:int spent:number left:number reserved:number stops:bool unreported:int by_operator:bool since:time per_job?:number reported?:number estimated?:number unreported_lost?:int",
 		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",
-		"Withdrawn":      "outdated:int invalidated:int moot_done:int moot_cancelled:int outdated_jobs:int remedy?",
+		"Withdrawn":      "outdated:int invalidated:int moot_done:int moot_cancelled:int outdated_jobs:int erased?:int without_input?:int remedy?",
 		"Stranded":       "items:int needs key?",
 		"Rate":           "count:int per_ms:int",
 		"AwaitedResult":  "input?:any result?:any worker? done_at?:time work_ms?:int input_gone?:bool landing?:Landing sums?:{number} run_sums?:{number} run_partial? warnings?:[string]" + files + marks,

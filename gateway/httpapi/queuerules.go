@@ -27,7 +27,7 @@ func listGroups(q *request, in *struct {
 	reading
 	Pattern string `query:"pattern" required:"true" doc:"The pattern of a rule with limits for each group."`
 	Spent   bool   `query:"spent" doc:"Only the groups that have spent a budget."`
-	Waiting bool   `query:"waiting" doc:"Only the groups whose ready items wait for a spent budget without a window, or with one of an hour or more. total counts those of all pages."`
+	Waiting bool   `query:"waiting" doc:"Only the groups whose ready items wait for a spent budget without a window, or with one of an hour or more. Together with spent, any window counts. total counts those of all pages."`
 	After   string `query:"after" doc:"The next of the page before."`
 	Limit   uint32 `query:"limit" doc:"At most 1000; 100 by default."`
 }) (jsonform.Object, error) {

@@ -39,7 +39,7 @@ func recordShapes() shapes {
 			last_failure?:Previous rounds?:Rounds
 			standing? standing_reason? moot?:bool incomplete?:bool held_up_by? lacks_input?:bool
 			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int
-			heartbeat_at?:time for? after?:[string] blocked_by?:[string] held_back? rule? retried?:Retried time_limit_ms?:int poster?
+			heartbeat_at?:time for? after?:[string] blocked_by?:[string] held_back? rule? waits_for_room?:bool retried?:Retried time_limit_ms?:int poster?
 			path? item? running?:Attempt landing?:Landing has_attachments?:bool retries?:Retries wait? sleeping?:bool question?:bool`,
 		"Retries": "failures:int paused_ms:int retry_for_ms:int needs_second_slot?:bool",
 		"Landing": "stage branch generation:int since:time commit? files?:[string] files_changed?:int ignored?:[string] problem? ref? only_on? command? sent_back?:bool",

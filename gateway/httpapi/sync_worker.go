@@ -101,7 +101,8 @@ func (q *request) checkLevelForSync() error {
 	if level := boards.GetCluster().GetLevel(); err == nil && level < syncLevel {
 		return &client.Error{Result: hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: syncLevel,
 			Message: fmt.Sprintf("this worker needs feature level %d, and the cluster is at level %d", syncLevel, level)},
-			hint.New("upgrade all nodes and let the level rise, or use the client of 0.6.0 until then; {status} names the nodes that hold the level"))}
+			hint.New("run every node with the new binary and without --max-feature-level, or use the client of 0.6.0 until then; "+
+				"{status} names the nodes that hold the level"))}
 	}
 	return err
 }

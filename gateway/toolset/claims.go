@@ -312,6 +312,9 @@ func describeItem(row *wirepb.LeaseRow, renewed bool) string {
 	if row.HeldBack != "" {
 		line += ", but " + heldBack(row.Rule, row.HeldBack)
 	}
+	if row.WaitsForRoom {
+		line += ", but its output waits for room on the board"
+	}
 	if l.Retried != nil {
 		line += ", sent back by " + l.Retried.By
 	}

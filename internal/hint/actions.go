@@ -92,6 +92,7 @@ var Actions = map[string]Action{
 	"accept-all":         {"accept", "$1", onBoard, `POST /items/accept with {"pattern":$1}`},
 	"result-outdated":    {"results", "$1 --text --outdated", onBoard, "GET /results/$1?outdated"},
 	"edit":               {"edit", "$1", onBoard, `POST /items/edit with {"key":$1}`},
+	"edit-value":         {"edit", "$1 --value VALUE", onBoard, `POST /items/edit with {"key":$1,"value":VALUE}`},
 	"edit-needs":         {"edit", "$1 --needs KEYS", onBoard, `POST /items/edit with {"key":$1,"needs":KEYS}`},
 	"assign":             {"edit", "$1 --for $2", onBoard, `POST /items/edit with {"key":$1,"for":$2}`},
 	"unassign":           {"edit", "$1 --for=", onBoard, `POST /items/edit with {"key":$1,"for":""}`},

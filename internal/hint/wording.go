@@ -110,3 +110,8 @@ func (s Syntax) render(w *boardpb.Wording, wordAction func(name string, words []
 	}
 	return text + s.Reword(template[done:])
 }
+
+// RaiseLevel is the next step after a refusal for the cluster's feature level. A node may hold the level although it is upgraded.
+func RaiseLevel() *boardpb.Wording {
+	return New("run every node with the new binary and without --max-feature-level; {status} names those that hold the level back")
+}

@@ -34,7 +34,7 @@ func Check(c *boardpb.Command, level uint32) *boardpb.Result {
 	if spec, _ := parseExpression(level6Crontab, s.Cron); spec == nil && level < state.Level7 {
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Field: "cron", Got: uint64(level), Limit: state.Level7,
 			Message: fmt.Sprintf("cron: %+q has a step as long as its range, which needs feature level %d", s.Cron, state.Level7),
-			Hint:    "write the range's first number instead, as in '0 0 * * *' for '0 */24 * * *', or upgrade all nodes"}
+			Hint:    "write the range's first number instead, as in '0 0 * * *' for '0 */24 * * *', or run every node with the new binary and without --max-feature-level"}
 	}
 	return nil
 }

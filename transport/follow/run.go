@@ -72,8 +72,8 @@ func Open(b *state.Board, q *wirepb.FollowQuery, reader Reader) (*Run, *boardpb.
 
 func itemOf(b *state.Board, key string) (*boardpb.Lease, *boardpb.Result) {
 	if !b.AtLevel(state.Level7) {
-		return nil, &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: key, Hint: "upgrade all nodes, and let the level rise",
-			Message: fmt.Sprintf("follow needs feature level 7, and the cluster is at level %d", b.Cluster().Level)}
+		return nil, hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: key,
+			Message: fmt.Sprintf("follow needs feature level 7, and the cluster is at level %d", b.Cluster().Level)}, hint.RaiseLevel())
 	}
 	if l := b.Lease(key); l.GetPosted() {
 		return l, nil

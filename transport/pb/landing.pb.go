@@ -151,6 +151,7 @@ type Landing struct {
 	Branch string                 `protobuf:"bytes,1,opt,name=branch,proto3" json:"branch,omitempty"`
 	// While the attempt runs: working, waiting (in line to land), checking or held_up.
 	// Afterwards: landed, unchanged, saved, held_up, or abandoned if its worker has not said.
+	// It is dropped if it had landed, and the branch lacked its commit when landing was last resumed.
 	Stage         string   `protobuf:"bytes,2,opt,name=stage,proto3" json:"stage,omitempty"`
 	Commit        string   `protobuf:"bytes,3,opt,name=commit,proto3" json:"commit,omitempty"`                                  // that landed, or that has the saved work
 	Files         []string `protobuf:"bytes,4,rep,name=files,proto3" json:"files,omitempty"`                                    // the first of those that it changes; stored by another: show them fenced

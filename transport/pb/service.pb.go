@@ -2095,7 +2095,7 @@ type GroupsQuery struct {
 	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`      // GroupsPage.next
 	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`     // at most 1,000; 0 is 100
 	Spent         bool                   `protobuf:"varint,4,opt,name=spent,proto3" json:"spent,omitempty"`     // only those that have spent a budget
-	Waiting       bool                   `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"` // only those whose ready items wait for a spent budget without a window, or with one of an hour or more
+	Waiting       bool                   `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"` // only those whose ready items wait for a spent budget without a window, or with one of an hour or more;
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6886,12 +6886,13 @@ type LeaseRow struct {
 	ExpiresWallMs    int64                  `protobuf:"varint,4,opt,name=expires_wall_ms,json=expiresWallMs,proto3" json:"expires_wall_ms,omitempty"`
 	MissedKeepalives uint32                 `protobuf:"varint,5,opt,name=missed_keepalives,json=missedKeepalives,proto3" json:"missed_keepalives,omitempty"`
 	Status           pb.ItemStatus          `protobuf:"varint,6,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"`
-	FreeInMs         int64                  `protobuf:"varint,7,opt,name=free_in_ms,json=freeInMs,proto3" json:"free_in_ms,omitempty"` // until its delay ends
-	BlockedBy        []string               `protobuf:"bytes,8,rep,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"` // the first three items that it still needs
-	HeldBack         string                 `protobuf:"bytes,9,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`    // of a ready item: as RuleRow.holds_back, if a rule allows no grant now
-	Rule             string                 `protobuf:"bytes,10,opt,name=rule,proto3" json:"rule,omitempty"`                           // the pattern of that rule
-	Running          *AttemptRow            `protobuf:"bytes,11,opt,name=running,proto3" json:"running,omitempty"`                     // of a held item whose holder has named its process or reported something
-	Landing          *Landing               `protobuf:"bytes,12,opt,name=landing,proto3" json:"landing,omitempty"`                     // under work --git
+	FreeInMs         int64                  `protobuf:"varint,7,opt,name=free_in_ms,json=freeInMs,proto3" json:"free_in_ms,omitempty"`              // until its delay ends
+	BlockedBy        []string               `protobuf:"bytes,8,rep,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`              // the first three items that it still needs
+	HeldBack         string                 `protobuf:"bytes,9,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`                 // of a ready item: as RuleRow.holds_back, if a rule allows no grant now
+	Rule             string                 `protobuf:"bytes,10,opt,name=rule,proto3" json:"rule,omitempty"`                                        // the pattern of that rule
+	Running          *AttemptRow            `protobuf:"bytes,11,opt,name=running,proto3" json:"running,omitempty"`                                  // of a held item whose holder has named its process or reported something
+	Landing          *Landing               `protobuf:"bytes,12,opt,name=landing,proto3" json:"landing,omitempty"`                                  // under work --git
+	WaitsForRoom     bool                   `protobuf:"varint,13,opt,name=waits_for_room,json=waitsForRoom,proto3" json:"waits_for_room,omitempty"` // of a held item: its result or a step was refused for lack of room, and still does not fit
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7008,6 +7009,13 @@ func (x *LeaseRow) GetLanding() *Landing {
 		return x.Landing
 	}
 	return nil
+}
+
+func (x *LeaseRow) GetWaitsForRoom() bool {
+	if x != nil {
+		return x.WaitsForRoom
+	}
+	return false
 }
 
 type QueueAnswer struct {
@@ -7235,6 +7243,7 @@ type Withdrawn struct {
 	OutdatedJobs  uint64      `protobuf:"varint,5,opt,name=outdated_jobs,json=outdatedJobs,proto3" json:"outdated_jobs,omitempty"` // unfinished, and blocked because their saved steps are outdated
 	Remedy        *pb.Wording `protobuf:"bytes,6,opt,name=remedy,proto3" json:"remedy,omitempty"`                                  // for the outdated and invalidated ones
 	Erased        uint64      `protobuf:"varint,7,opt,name=erased,proto3" json:"erased,omitempty"`                                 // those of the invalidated ones whose results were erased
+	WithoutInput  uint64      `protobuf:"varint,8,opt,name=without_input,json=withoutInput,proto3" json:"without_input,omitempty"` // those of the outdated and invalidated ones that need an edit of their input before a retry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7314,6 +7323,13 @@ func (x *Withdrawn) GetRemedy() *pb.Wording {
 func (x *Withdrawn) GetErased() uint64 {
 	if x != nil {
 		return x.Erased
+	}
+	return 0
+}
+
+func (x *Withdrawn) GetWithoutInput() uint64 {
+	if x != nil {
+		return x.WithoutInput
 	}
 	return 0
 }
@@ -7649,6 +7665,7 @@ type ItemResult struct {
 	// Why run_sums may be too low. "limited": the caller's token is, and they cover only its keys. "incomplete": another job has taken
 	// over a descendant, one was removed before feature level 7, or there are over 64 names.
 	RunPartial    string `protobuf:"bytes,48,opt,name=run_partial,json=runPartial,proto3" json:"run_partial,omitempty"`
+	NeedsNewInput bool   `protobuf:"varint,49,opt,name=needs_new_input,json=needsNewInput,proto3" json:"needs_new_input,omitempty"` // with standing: it can be redone only after an edit of its input
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7905,6 +7922,13 @@ func (x *ItemResult) GetRunPartial() string {
 		return x.RunPartial
 	}
 	return ""
+}
+
+func (x *ItemResult) GetNeedsNewInput() bool {
+	if x != nil {
+		return x.NeedsNewInput
+	}
+	return false
 }
 
 type EventsAnswer struct {
@@ -14901,7 +14925,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\"R\n" +
 	"\fLeasesAnswer\x12.\n" +
 	"\x06leases\x18\x01 \x03(\v2\x16.raftboard.v1.LeaseRowR\x06leases\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xe1\x03\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x87\x04\n" +
 	"\bLeaseRow\x12/\n" +
 	"\x05lease\x18\x01 \x01(\v2\x19.raftboard.board.v1.LeaseR\x05lease\x12\"\n" +
 	"\rexpires_in_ms\x18\x02 \x01(\x03R\vexpiresInMs\x12 \n" +
@@ -14918,7 +14942,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04rule\x18\n" +
 	" \x01(\tR\x04rule\x122\n" +
 	"\arunning\x18\v \x01(\v2\x18.raftboard.v1.AttemptRowR\arunning\x12/\n" +
-	"\alanding\x18\f \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\xd2\x03\n" +
+	"\alanding\x18\f \x01(\v2\x15.raftboard.v1.LandingR\alanding\x12$\n" +
+	"\x0ewaits_for_room\x18\r \x01(\bR\fwaitsForRoom\"\xd2\x03\n" +
 	"\vQueueAnswer\x12;\n" +
 	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x14\n" +
 	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\x121\n" +
@@ -14940,7 +14965,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\fask_again_ms\x18\x04 \x01(\x03R\n" +
 	"askAgainMs\x12/\n" +
 	"\x05queue\x18\x05 \x01(\v2\x19.raftboard.v1.QueueAnswerR\x05queue\x12/\n" +
-	"\x05stuck\x18\x06 \x01(\v2\x19.raftboard.v1.StuckAdviceR\x05stuck\"\xff\x01\n" +
+	"\x05stuck\x18\x06 \x01(\v2\x19.raftboard.v1.StuckAdviceR\x05stuck\"\xa4\x02\n" +
 	"\tWithdrawn\x12\x1a\n" +
 	"\boutdated\x18\x01 \x01(\x04R\boutdated\x12 \n" +
 	"\vinvalidated\x18\x02 \x01(\x04R\vinvalidated\x12\x1b\n" +
@@ -14948,7 +14973,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x0emoot_cancelled\x18\x04 \x01(\x04R\rmootCancelled\x12#\n" +
 	"\routdated_jobs\x18\x05 \x01(\x04R\foutdatedJobs\x123\n" +
 	"\x06remedy\x18\x06 \x01(\v2\x1b.raftboard.board.v1.WordingR\x06remedy\x12\x16\n" +
-	"\x06erased\x18\a \x01(\x04R\x06erased\"H\n" +
+	"\x06erased\x18\a \x01(\x04R\x06erased\x12#\n" +
+	"\rwithout_input\x18\b \x01(\x04R\fwithoutInput\"H\n" +
 	"\bStranded\x12\x14\n" +
 	"\x05items\x18\x01 \x01(\x04R\x05items\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +
@@ -14972,7 +14998,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\xc7\t\n" +
+	"incomplete\"\xef\t\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -15018,7 +15044,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06remedy\x18. \x01(\v2\x1b.raftboard.board.v1.WordingR\x06remedy\x124\n" +
 	"\brun_sums\x18/ \x03(\v2\x19.raftboard.board.v1.CountR\arunSums\x12\x1f\n" +
 	"\vrun_partial\x180 \x01(\tR\n" +
-	"runPartial\"\x96\x01\n" +
+	"runPartial\x12&\n" +
+	"\x0fneeds_new_input\x181 \x01(\bR\rneedsNewInput\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +

@@ -120,3 +120,19 @@ def test_a_wait_names_a_node_that_is_down_and_outlives_the_node_that_it_asked(bi
             cluster.start(2)
             cluster.start(0)
             assert waiting.result().pending == []
+
+
+def test_an_erased_result_is_called_erased_and_an_erased_input_needs_an_edit(board):
+    board.post("claims/a", "a secret")
+    board.post("claims/b", 1)
+    board.work("claims/*", lambda lease: "another secret", until_empty=True)
+    board.erase("claims/b@2")
+    with pytest.raises(raftboard.Error, match="are done: 1 erased"):
+        list(board.results("claims/*"))
+    board.retry("claims/b", status="done")
+    board.work("claims/*", lambda lease: 2, until_empty=True)
+    board.erase("claims/a@1")
+    for read in (lambda: list(board.results("claims/*")), lambda: board.result("claims/a")):
+        with pytest.raises(raftboard.Error) as refused:
+            read()
+        assert "edit" in refused.value.hint

@@ -20,11 +20,12 @@ export async function countQueue(session: Session, pattern: string, postedBefore
 
 /** Counts the results. It throws unless all items have one and no more are to come, because the caller would take a part for the whole. */
 function countAllDone(pattern: string, { counts, open, feeders, withdrawn }: Answer, withOutdated = false): number {
-  const { outdated = 0, invalidated = 0, moot_done = 0 } = (!withOutdated && withdrawn) || {};
+  const { outdated = 0, invalidated: wrongOrErased = 0, erased = 0, moot_done = 0 } = (!withOutdated && withdrawn) || {};
   // A trigger posted the moot items for results that were withdrawn. It posts others instead, so nothing is lacking.
   const cancelled = (counts.cancelled ?? 0) - (withdrawn?.moot_cancelled ?? 0);
   const { ready, held, delayed, blocked, parked } = counts;
-  const lacking = Object.entries({ ready, held, delayed, blocked, parked, cancelled, outdated, invalidated });
+  const invalidated = wrongOrErased - erased;
+  const lacking = Object.entries({ ready, held, delayed, blocked, parked, cancelled, outdated, invalidated, erased });
   const lacks = lacking.filter(([, count]) => count).map(([status, count]) => `${count} ${status}`);
   if (open) lacks.push("the queue is open");
   // Feeders that were posted after a wait began are no reason, because a steady flow of work always has some.

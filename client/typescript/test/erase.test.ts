@@ -16,6 +16,17 @@ async function withSecret() {
 }
 
 describe("erasure", { concurrency: 4, timeout: 180_000 }, () => {
+  test("an erased result is called erased, and an erased input needs an edit", async () => {
+    const { board } = await freshBoard(node);
+    await board.post("claims/a", "a secret");
+    await board.post("claims/b", 1);
+    await board.work("claims/*", () => "another secret", { untilEmpty: true, handleSignals: false });
+    await board.erase("claims/b@2");
+    await assert.rejects(Array.fromAsync(board.results("claims/*")), { message: /are done: 1 erased/ });
+    await board.erase("claims/a@1");
+    await assert.rejects(board.result("claims/a"), { message: /edit/ });
+  });
+
   test("a dry run shows what goes, and a wait outlives the node that it asked", async (t) => {
     const { board, options } = await withSecret();
     const preview = await board.erase("facts/a", { dryRun: true, waitMs: 60_000 });

@@ -37,6 +37,8 @@ func (w *waiter) failureOf(item *wirepb.ItemResult) error {
 		failure.Result.Reason = item.Reason
 		if item.Moot { // neither a retry nor accepting it helps
 			failure.Result.Field = "moot"
+		} else if item.NeedsNewInput { // a retry alone does not help
+			failure.Result.Field = "input_withdrawn"
 		}
 		return failure
 	case item.Status != boardpb.ItemStatus_ITEM_STATUS_DONE:

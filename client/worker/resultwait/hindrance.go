@@ -71,7 +71,7 @@ func (w *waiter) whyNotClaimed(ctx context.Context) *boardpb.Result {
 			return w.notYet(fieldRunning, row.Who+" has just taken "+w.key, hint.New("see its output: {logs $key}", w.key))
 		case "paused", "limited", "budget":
 			return w.notYet("held_back", w.key+" cannot start: "+row.About, cmp.Or(row.CommandWording, hint.New("{queue-list}")))
-		case "disk":
+		case "disk", "finished":
 			unserved += ": " + row.About
 		case "full":
 			unserved += "; " + row.About

@@ -94,7 +94,7 @@ function state(match) {
   if (claim && waitStatus(claim)) return waitSentence(claim);
   switch (claim?.status) {
     case "held":
-      return html`Held by ${holderLink(match)}${claim.running?.process?.host && ` on ${claim.running.process.host}`} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && `, not renewed. The lease ends in ${duration(claim.expires_in_ms ?? 0)}`}.`;
+      return html`Held by ${holderLink(match)}${claim.running?.process?.host && ` on ${claim.running.process.host}`} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && `, not renewed. The lease ends in ${duration(claim.expires_in_ms ?? 0)}`}.${claim.waits_for_room && " Its output waits for room on the board."}`;
     case "parked":
       if (claim.lacks_input) return reasonOf(claim).replace(/^i/, "I"); // the reason begins with "it"
       return html`${claim.attempts ? `After ${plural(claim.attempts, "attempt")}` : "Not started"}${reason}`;

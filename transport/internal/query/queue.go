@@ -55,7 +55,7 @@ func queueOf(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wirep
 	pattern, _ := state.ParsePattern(q.Pattern)
 	if w := counted.withdrawn; w != (board.Withdrawn{}) {
 		out.Withdrawn = &wirepb.Withdrawn{Outdated: w.Outdated, Invalidated: w.Invalidated, Erased: w.Erased, MootDone: w.MootDone, MootCancelled: w.MootCancelled,
-			OutdatedJobs: w.OutdatedJobs, Remedy: proto.CloneOf(w.Remedy)}
+			OutdatedJobs: w.OutdatedJobs, WithoutInput: w.WithoutInput, Remedy: proto.CloneOf(w.Remedy)}
 	}
 	isOneItem := pattern.Literal() && out.Counts.Entries > 0 // no other item can come under its key
 	out.Open = !isOneItem && b.OpenRule(pattern) != ""
@@ -150,7 +150,8 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			row.ResultWithheld, row.ResultGone = true, true
 		}
 		if standing := marktext.Standing(l); standing != "" && !board.HandsOn(b, l) {
-			row.Standing, row.Reason, row.Remedy = standing, marktext.Cause(l), marktext.Remedy(l)
+			row.Standing, row.Reason, row.Remedy = standing, marktext.Cause(l), board.RemedyOf(b, l)
+			row.NeedsNewInput = board.NeedsNewInput(b, l)
 			row.Gaps = withoutOutdatedBy(row.Gaps)
 		} else if marktext.LacksInput(l) {
 			row.Remedy = marktext.Remedy(l)

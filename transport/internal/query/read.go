@@ -303,7 +303,7 @@ func leases(b *state.Board, actor *boardpb.Actor, q *wirepb.LeasesQuery, answer 
 func leaseRow(b *state.Board, actor *boardpb.Actor, row board.LeaseRow) *wirepb.LeaseRow {
 	out := &wirepb.LeaseRow{Lease: shownLease(b, row.Lease), ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
 		MissedKeepalives: row.Missed, Status: row.Lease.Status(), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease),
-		Running: runningRow(b, actor, row.Lease), Landing: presentLanding(b, row.Lease)}
+		Running: runningRow(b, actor, row.Lease), Landing: presentLanding(b, row.Lease), WaitsForRoom: board.WaitsForRoom(b, row.Lease)}
 	if out.Status == boardpb.ItemStatus_ITEM_STATUS_READY {
 		hold := b.HoldOn(row.Lease.Key)
 		out.HeldBack, out.Rule = hold.Why, hold.Rule.GetPattern()

@@ -39,7 +39,7 @@ func readGroups(b *state.Board, actor *boardpb.Actor, p state.Pattern, q *wirepb
 	if q.Group == "" {
 		limit := int(cmp.Or(q.Limit, groupsPerPage))
 		if q.Waiting {
-			names, page.Total = waitingGroups(b, r, q.After, limit+1)
+			names, page.Total = waitingGroups(b, r, q, limit+1)
 		} else {
 			names = b.GroupNames(r, q.After, limit+1, func(name string) bool { return (!q.Spent || b.HasSpentBudget(r, name)) && seesGroup(b, r, name) })
 		}
@@ -59,14 +59,18 @@ func seesGroup(b *state.Board, r state.RuleState, name string) bool {
 	return b.Scope() == nil || b.Scope().Covers(boardpb.PatternOfGroup(r.Pattern, name))
 }
 
-// waitingGroups lists the first groups after a name whose items may wait long for a budget, and counts all such groups.
-func waitingGroups(b *state.Board, r state.RuleState, after string, limit int) (names []string, total uint64) {
-	for name := range b.GroupsOutOfBudget(r, longWindowMs) {
+// waitingGroups lists the first groups of a page whose items wait for a budget, and counts all such groups.
+func waitingGroups(b *state.Board, r state.RuleState, q *wirepb.GroupsQuery, limit int) (names []string, total uint64) {
+	leastWindowMs := int64(longWindowMs)
+	if q.Spent {
+		leastWindowMs = 0
+	}
+	for name := range b.GroupsOutOfBudget(r, leastWindowMs) {
 		if !seesGroup(b, r, name) {
 			continue
 		}
 		total++
-		if name > after && len(names) < limit {
+		if name > q.After && len(names) < limit {
 			names = append(names, name)
 		}
 	}

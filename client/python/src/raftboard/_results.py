@@ -60,6 +60,8 @@ def _count_all_done(pattern: str, queue: Queue, outdated: bool) -> int:
     withheld = {} if outdated else {standing: withdrawn[standing] for standing in ("outdated", "invalidated")}
     # A trigger posted the moot items for results that were withdrawn. It posts others instead, so nothing is lacking.
     counts = dict(queue.counts) | {"cancelled": queue.counts["cancelled"] - withdrawn["moot_cancelled"]} | withheld
+    if withheld:  # The board counts erased results among the invalidated ones.
+        counts |= {"invalidated": withdrawn["invalidated"] - withdrawn["erased"], "erased": withdrawn["erased"]}
     lacks = [f"{count} {status}" for status, count in counts.items() if count and status != "done"]
     if queue.open:
         lacks.append("the queue is open")
@@ -71,7 +73,8 @@ def _count_all_done(pattern: str, queue: Queue, outdated: bool) -> int:
             "pass wait=SECONDS to wait for those that can still run, unfinished=True to list them too, "
             "or partial=True if the done ones are enough"
         )
-        if withheld.get("invalidated"):  # The remedy names the first, because a retry of the pattern would redo all.
+        # The remedy names the first, because a retry of the pattern would redo all, or would not mend an input.
+        if withheld and (withdrawn["invalidated"] or withdrawn["without_input"]):
             hint = queue.withdrawn["remedy"]
         elif withheld.get("outdated") or withdrawn["outdated_jobs"]:
             hint = standing_hint("outdated", pattern)

@@ -67,18 +67,22 @@ func (a *app) hasToken(ctx context.Context, principal string) bool {
 	return slices.ContainsFunc(answer.GetCluster().GetCredentials(), func(c *boardpb.Credential) bool { return c.Principal == principal })
 }
 
-// sizeAndLimit returns a text such as "3 MiB of 1 GiB". If a budget of the cluster is used up, the board's limit is just its present
-// size, so the text names that budget instead.
+// sizeAndLimit returns a text such as "3 MiB of 1 GiB". If a budget of the cluster sets the limit, the text names it, because the
+// limit then moves with the other boards. If that budget is used up, the limit is just the present size, and is left out.
 func sizeAndLimit(board *wirepb.DescribeAnswer) string {
 	bytes, limit := board.GetHead().GetLiveBytes(), jsonform.LimitBytes(board)
-	isOwnLimit := limit == jsonform.EffectiveSettings(board.GetHead().GetSettings()).GetMaxBoardBytes()
-	if isOwnLimit || limit > bytes {
-		return render.Bytes(bytes) + " of " + render.Bytes(limit)
+	size := render.Bytes(bytes)
+	if isOwnLimit := limit == jsonform.EffectiveSettings(board.GetHead().GetSettings()).GetMaxBoardBytes(); isOwnLimit {
+		return size + " of " + render.Bytes(limit)
 	}
-	if left := board.GetRoom().DiskBytes; left != nil && *left == 0 {
-		return render.Bytes(bytes) + ", and the cluster's disk budget is used up"
+	budget := "the cluster's memory budget"
+	if room := board.GetRoom(); room.DiskBytes != nil && room.GetDiskBytes() <= room.GetBudgetBytes() {
+		budget = "the cluster's disk budget"
 	}
-	return render.Bytes(bytes) + ", and the cluster's memory budget is used up"
+	if limit > bytes {
+		return size + " of " + render.Bytes(limit) + ", limited by " + budget
+	}
+	return size + ", and " + budget + " is used up"
 }
 
 // printBudgets prints the cluster's budgets after a table of sizes. It uses standard error, so that standard output has only the table.

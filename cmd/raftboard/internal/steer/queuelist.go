@@ -108,7 +108,7 @@ func (a *app) noteWaitingGroups(ctx context.Context, b *client.Board, rules []*w
 		if row.Rule.Each == nil || slices.ContainsFunc(rules, func(other *wirepb.RuleRow) bool { return other.Rule.EachOf == pattern }) {
 			continue
 		}
-		page, _, _ := b.GroupsPage(ctx, pattern, &wirepb.GroupsQuery{Waiting: true, Limit: 1}, a.remote.Reading()) // without an answer there is no note
+		page, _, _ := b.GroupsPage(ctx, pattern, &wirepb.GroupsQuery{Waiting: true, Spent: true, Limit: 1}, a.remote.Reading()) // without an answer there is no note
 		if page.GetTotal() > 0 {
 			a.console.NoteWaitingGroups(pattern, page.Total)
 		}

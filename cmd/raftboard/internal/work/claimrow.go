@@ -47,6 +47,9 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	case "held":
 		age = now - l.GetAcquiredTMs()
 		word, left, note = cellsOfHeldLease(row)
+		if row.GetWaitsForRoom() {
+			word.Style, note = render.Warn, queuetext.Join("its output waits for room on the board", note)
+		}
 	case "expired":
 		word.Style = render.Bad
 		left = render.Cell{Text: "expired", Style: render.Bad}
