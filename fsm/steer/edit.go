@@ -50,9 +50,10 @@ func (e editor) changesMoreThanDelay() bool {
 
 // mayChangeInput tells whether the edit sets anything that a job works from.
 func (e editor) mayChangeInput() bool {
-	setsValue := e.op.Value != nil || e.op.Attachments != nil
-	return setsValue || e.op.Needs != nil || e.op.After != nil
+	return e.setsValue() || e.op.Needs != nil || e.op.After != nil
 }
+
+func (e editor) setsValue() bool { return e.op.Value != nil || e.op.Attachments != nil }
 
 // fields names what the edit changes.
 func (e editor) fields() (names []string) {
@@ -73,6 +74,10 @@ func (e editor) fields() (names []string) {
 
 func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	x, op := e.x, e.op
+	// The job would take the answer for one to the question that it has asked.
+	if l.Question && e.setsValue() && !questionsMayBeEdited(x) {
+		return true, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldIsQuestion}
+	}
 	if r := e.checkWaits(l); r != nil {
 		return true, r
 	}
@@ -95,7 +100,7 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	}
 	next := x.CloneLease(x.Lease(l.Key))
 	var hasNewInput bool
-	if op.Value != nil || op.Attachments != nil {
+	if e.setsValue() {
 		if next, hasNewInput, r = board.EditInput(x, next, op.Value, op.Attachments); r != nil {
 			return true, r
 		}

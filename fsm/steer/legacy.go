@@ -48,3 +48,6 @@ func tallyOmitsOutdated(x *state.Txn) bool { return !x.AtLevel(state.Level4) }
 
 // openQueuesOpenAgain tells whether opening a queue that is open already does all the work of opening it.
 func openQueuesOpenAgain(x *state.Txn) bool { return !x.AtLevel(state.Level4) }
+
+// questionsMayBeEdited tells whether an edit may replace the value or the files of a job's question.
+func questionsMayBeEdited(x *state.Txn) bool { return !x.AtLevel(state.Level7) }

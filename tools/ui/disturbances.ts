@@ -40,7 +40,8 @@ const complete = (b: Board, name: string) => b.finish(name, "scout", "complete",
 const ask = (b: Board) => b.call("inbox", { to: ["human"], text: "Which licence?" }, "scout");
 const answerFirst = (b: Board) => b.call("inbox", { reply_to: 1, text: "Apache.", person: true }, "bob");
 const write = (b: Board) => b.call("inbox", { to: ["alice"], text: "Done." }, "scout");
-const question = (b: Board) => suspend(b.call, "claims/job", [{ key: "claims/ok", value: "Pay 10?", ask: "alice" }], { name: "ok" });
+/** Unlike a question, an item for a person can be edited. */
+const task = (b: Board) => suspend(b.call, "claims/job", [{ key: "claims/ok", value: "Pay 10?", for: "alice" }], { name: "ok" });
 const family = (b: Board, name: string) => suspend(b.call, `claims/${name}`, [item(`${name}-1`), item(`${name}-2`)], { name: "parts" });
 const postChild = async (b: Board, parent: string, child: string) =>
   b.call(`items?lease=${(await b.claim(parent, "scout")).lease}`, { items: [item(child)], child: true }, "scout");
@@ -355,7 +356,7 @@ const CASES: Case[] = [
   ...["Yes", "No"].map(
     (word): Case => ({
       name: word,
-      given: question,
+      given: task,
       screen: "now",
       press: `${word} to claims/ok`,
       alone: ["Answered claims/ok as alice.", "claim ok", "complete ok", "set ok"],
@@ -365,7 +366,7 @@ const CASES: Case[] = [
   ),
   {
     name: "Answer in words",
-    given: question,
+    given: task,
     screen: "now",
     press: "Answer in words to claims/ok",
     type: { answer: "Only half." },
