@@ -112,7 +112,8 @@ func (a *app) noteFiles(f *savedFiles, answer render.Object) render.Object {
 		a.console.Warn("note: this copy holds %s (%s)", cli.CountOf(len(held), "attached file"), render.Bytes(held.Bytes()))
 	}
 	if len(lacking) > 0 {
-		a.console.Warn("note: this copy holds only references to %s (%s); back up the store of attachments too, or keep a scheduled backup beside its folder %s",
+		a.console.Warn("note: this copy holds only references to %s (%s); with --attachments, back up that store too; "+
+			"without it, keep a scheduled backup beside its folder %s",
 			cli.CountOf(len(lacking), "attached file"), render.Bytes(lacking.Bytes()), filearchive.Folder)
 	}
 	return append(answer, render.Obj("referenced_files", len(all), "referenced_bytes", all.Bytes(), "held_files", len(held), "held_bytes", held.Bytes())...)

@@ -136,7 +136,7 @@ func (p *runPrinter) checkText(key string) error {
 	}
 	if p.hasStrayed {
 		return &exitcode.Error{Status: exitcode.Other, Msg: key + " is done, but the text above includes output that no longer counts",
-			Hint: "follow it again without --after for the text that counts, or use -o json, which marks each reset"}
+			Hint: "follow it again from the start for the text that counts, or use -o json, which marks each reset"}
 	}
 	return nil
 }
