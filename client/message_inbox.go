@@ -56,7 +56,7 @@ type InboxOptions struct {
 	ReadAhead *[]uint64     // with After: messages to leave out, as NewsAnswer.ReadAhead lists them
 	Limit     uint32        // 0: 20; at most 200
 	Wait      time.Duration // how long to wait if there is none
-	AnswersTo uint64        // instead: what others have answered to this message
+	AnswersTo uint64        // instead: what others have answered to this message; for one to Human, what persons have
 	Questions bool          // instead: the messages to Human that no person has answered
 	Loop      string        // leave out what this loop sent, and the replies to the name's other live loops
 

@@ -63,12 +63,20 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 	case q.Questions:
 		b.Questions(after, others)
 	case q.AnswersTo > 0:
-		asked := b.Message(q.AnswersTo).GetMessage()
-		// Skip the replies that would not go to the asker's inbox.
-		b.RepliesAfter(q.AnswersTo, after, func(p *boardpb.Posted) bool { return !state.Reaches(p.Message, asked) || others(p) })
+		asked := b.Message(q.AnswersTo)
+		b.RepliesAfter(q.AnswersTo, after, func(p *boardpb.Posted) bool { return !answers(p.Message, asked) || others(p) })
 	default:
 		NewInboxReader(b, q).Each(each)
 	}
+}
+
+// answers tells whether a reply answers the message above it. It must go to the asker's inbox. A question to a person takes a
+// person's reply, because the asker would take an agent's "yes" for the approval.
+func answers(reply *boardpb.Message, asked *boardpb.Posted) bool {
+	if !state.Reaches(reply, asked.GetMessage()) {
+		return false
+	}
+	return !state.IsQuestion(asked) || reply.Author.GetKind() == boardpb.AuthorKind_AUTHOR_KIND_PERSON
 }
 
 // Inbox returns a page of the chosen messages, and how many more follow that page.

@@ -137,7 +137,7 @@ func readInbox(q *request, in *struct {
 	letterPage
 	asJob
 	Name      string `query:"name" doc:"Whose inbox to read. The default is yours."`
-	AnswersTo uint64 `query:"answers_to" doc:"Instead, read what others have answered to this message."`
+	AnswersTo uint64 `query:"answers_to" doc:"Instead, read what others have answered to this message. Only a person answers one to human."`
 	Loop      string `query:"loop" doc:"Leave out what this loop sent, for agents that share a name."`
 }) (jsonform.Object, error) {
 	return in.read(q, client.InboxOptions{Name: in.Name, AnswersTo: in.AnswersTo, Loop: in.Loop, Job: in.job()})

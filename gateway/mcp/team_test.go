@@ -51,7 +51,7 @@ func TestALeadOverHTTPSteersAWorkerOnABridge(t *testing.T) {
 			lead.call("bb_send", args{"to": "human", "text": "May I?", "wait": 45}, `.*It was answered.*Yes\.\n</board_view \w+>$`)
 		})
 		time.Sleep(time.Second)
-		must(c.Dial("pat").Board("").Send(t.Context(), client.Letter{ReplyTo: 1, Text: "Yes."}))
+		must(c.Dial("pat").Board("").Send(t.Context(), client.Letter{ReplyTo: 1, Text: "Yes.", Person: true}))
 		waits.Wait()
 	})
 }

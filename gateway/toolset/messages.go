@@ -49,7 +49,8 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 		return nil, badInput("the message is for nobody: give to, or reply_to; bb_claims shows who is here")
 	}
 	to := keynames.ParseRecipients(in.To)
-	if slices.Contains(to.Names, client.Human) && strings.TrimSpace(in.Text) != "" {
+	asksPerson := slices.Contains(to.Names, client.Human)
+	if asksPerson && strings.TrimSpace(in.Text) != "" {
 		in.Text = a.withItem(in.Text)
 	}
 	var res *boardpb.Result
@@ -75,9 +76,18 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 	if len(ended) > 0 {
 		out.add("Nobody works on %s any more, so the message waits until you call bb_steer with the action retry.", strings.Join(ended, " or "))
 	}
+	answered := false
 	if in.Wait > 0 {
-		out = append(out, a.awaitAnswers(ctx, res.Version, in.Wait.wait())...)
-	} else if slices.Contains(to.Names, client.Human) {
+		var told lines
+		told, answered = a.awaitAnswers(ctx, res.Version, in.Wait.wait())
+		out = append(out, told...)
+	}
+	if !answered && asksPerson { // the inbox also has the replies of agents
+		out.add("Only a reply that is marked (a person) answers it.")
+	}
+	if in.Wait > 0 && !answered {
+		out.add("To go on waiting, call bb_inbox with wait.")
+	} else if in.Wait <= 0 && asksPerson {
 		out.add("To wait for the answer, call bb_inbox with wait.")
 	}
 	seen.Text = out.String()
@@ -102,17 +112,17 @@ func (a *Agent) absent(ctx context.Context, names []string) []string {
 
 // awaitAnswers waits for the answers to a message. It returns no error, because the message was
 // sent, and a model would send it again after a refusal.
-func (a *Agent) awaitAnswers(ctx context.Context, message uint64, wait time.Duration) lines {
+func (a *Agent) awaitAnswers(ctx context.Context, message uint64, wait time.Duration) (told lines, answered bool) {
 	loop := a.loopID(ctx)
 	answers, err := a.awaitInbox(ctx, client.InboxOptions{AnswersTo: message, Wait: wait, Limit: inboxRows, Loop: loop})
 	if err != nil || len(answers.Rows) == 0 {
-		return lines{"No answer has come yet. Do not send it again: to go on waiting, call bb_inbox with wait."}
+		return lines{"No answer has come yet. Do not send it again."}, false
 	}
 	text, whole := describeInbox(answers.Rows, 0)
 	if whole == 0 {
-		return lines{"The answer has come, and is long. To read it, call bb_inbox."}
+		return lines{"The answer has come, and is long. To read it, call bb_inbox."}, true
 	}
-	return append(lines{"It was answered:", modeltext.Fence(text)}, a.markShown(ctx, answers.Rows[:whole])...)
+	return append(lines{"It was answered:", modeltext.Fence(text)}, a.markShown(ctx, answers.Rows[:whole])...), true
 }
 
 // unread returns the options that select the messages which this session has not read.

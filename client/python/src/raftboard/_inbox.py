@@ -167,6 +167,7 @@ class InboxCalls(Client):
     ) -> Message | None:
         """Send a message and return the first answer, or None after `wait` seconds.
 
+        Only a reply with `person=True` answers a question to "human".
         An answer also arrives in your inbox, so one that comes too late is not lost.
         """
         _check_wait(wait)

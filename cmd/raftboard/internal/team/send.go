@@ -33,7 +33,7 @@ The key of an item in place of NAME reaches whoever works on it, now and in late
 reply to what a job has sent. The name all reaches everybody but the jobs that start later.
 
 With --wait, send prints the answer, or exits with 124 if none comes in time. A later answer arrives
-in your inbox. A question to human stays open until a reply has --person.`,
+in your inbox. Only a reply with --person answers a question to human.`,
 		Example: `raftboard send bob 'The API is merged.' --as ada
 raftboard send --reply-to 1 'Thanks, rebasing now.' --as bob
 raftboard send human 'May I drop the old table?' --as bob`,
