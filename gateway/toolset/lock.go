@@ -12,6 +12,7 @@ import (
 	"raftboard/client/worker/workpath"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
+	wirepb "raftboard/transport/pb"
 )
 
 func lockTool() Tool {
@@ -47,6 +48,9 @@ func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation
 			"with the header Raftboard-Agent, or with a loop")
 	}
 	if in.Unlock {
+		if paths, err = a.withoutSharedTargets(ctx, in.Paths, paths, item); err != nil {
+			return nil, err
+		}
 		return unlockPaths(ctx, a, paths, item)
 	}
 	if item == nil {
@@ -165,6 +169,43 @@ func (a *Agent) keepLocks(grant *lease.LockHandle, locks []*boardpb.PathLock, it
 			&boardpb.Result{DurationMs: l.DurationMs})
 	}
 	return ", renewed for you while this session lasts. When you are done, call bb_lock with unlock."
+}
+
+// withoutSharedTargets takes out of paths the targets to which another link leads that the agent keeps locked. named are the paths as
+// the model gave them.
+func (a *Agent) withoutSharedTargets(ctx context.Context, named, paths []string, item *lease.Handle) ([]string, error) {
+	if a.Dir == "" {
+		return paths, nil
+	}
+	holder := *a
+	if item != nil {
+		holder.Loop = item.Loop
+	}
+	shared, err := workpath.SharedTargets(a.Dir, named, func() ([]string, error) { return holder.lockedPaths(ctx) })
+	return slices.DeleteFunc(workpath.Composed(paths), func(path string) bool { return slices.Contains(shared, path) }), err
+}
+
+// lockedPaths lists the paths that the agent's loop has locked.
+func (a *Agent) lockedPaths(ctx context.Context) (paths []string, err error) {
+	me, err := a.principal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	err = a.inLoop(ctx, func(loop *client.Loop) error {
+		for q := (&wirepb.LocksQuery{Holder: me}); ; {
+			page, _, err := a.board().Locks(ctx, q, client.ReadOptions{})
+			for _, l := range page.GetLocks() {
+				if l.Loop == loop.ID() {
+					paths = append(paths, l.Path)
+				}
+			}
+			if page.GetNext() == "" {
+				return err
+			}
+			q.After = page.Next
+		}
+	})
+	return paths, err
 }
 
 func unlockPaths(ctx context.Context, a *Agent, paths []string, item *lease.Handle) (*client.Observation, error) {

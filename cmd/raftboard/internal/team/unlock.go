@@ -35,7 +35,13 @@ raftboard unlock src`,
 			if err != nil {
 				return err
 			}
-			return a.unlock(ctx, paths, force)
+			var shared []string
+			if !literal && !force {
+				if shared, err = workpath.SharedTargets("", args, func() ([]string, error) { return a.ownLocks(ctx) }); err != nil {
+					return err
+				}
+			}
+			return a.unlock(ctx, slices.DeleteFunc(paths, func(path string) bool { return slices.Contains(shared, path) }), force)
 		}})
 	c.Flags().BoolVar(&force, "force", false, "also end the locks of others, which takes the role orchestrator or operator")
 	literalFlag(c, &literal)
@@ -63,6 +69,25 @@ func (a *app) settleByLocks(ctx context.Context, args []string) error {
 		}
 	}
 	return nil
+}
+
+// ownLocks lists the paths that an unlock could end: those of the loop, or else all that are held under the caller's name.
+func (a *app) ownLocks(ctx context.Context) (paths []string, err error) {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return nil, err
+	}
+	me, err := a.remote.Me(ctx)
+	if err != nil {
+		return nil, err
+	}
+	answer, _, err := readLocks(ctx, b, nil, &wirepb.LocksQuery{Holder: me}, a.remote.Reading(), everyLock)
+	for _, l := range answer.GetLocks() {
+		if a.g.Loop == "" || l.GetLoop() == a.g.Loop {
+			paths = append(paths, l.GetPath())
+		}
+	}
+	return paths, cli.Refused(err)
 }
 
 func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
