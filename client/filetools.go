@@ -103,6 +103,9 @@ func viewVersion(ctx context.Context, box toolbox, in fileInput) (*Observation, 
 }
 
 func memCreate(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
+	if in.ExpectedVersion == nil && tooldef.SharesLoop(ctx) {
+		in.ExpectedVersion = new(uint64) // the file must be new
+	}
 	return ofFile(box.w.CreateFile(ctx, in.Path, in.FileText, FileOptions{IfVersion: in.ExpectedVersion}))
 }
 

@@ -32,6 +32,17 @@ func All(longestWait time.Duration) []Def {
 	return append(append(keyTools(), fileTools(longestWait)...), searchTool())
 }
 
+type sharedLoopKey struct{}
+
+// WithSharedLoop tells the client's tools that several models may be acting in the loop, as a host's subagents do. What the loop has
+// seen then proves nothing about the caller, so mem_create replaces a file only if it is given the version.
+func WithSharedLoop(ctx context.Context) context.Context {
+	return context.WithValue(ctx, sharedLoopKey{}, true)
+}
+
+// SharesLoop tells whether ctx comes from WithSharedLoop.
+func SharesLoop(ctx context.Context) bool { return ctx.Value(sharedLoopKey{}) != nil }
+
 type longestWaitKey struct{}
 
 // WithLongestWait makes the client's tools end their waits within d. Pass the same time as to All.

@@ -141,7 +141,8 @@ func TestAnyNodeServesTheNextCallOrARetry(t *testing.T) {
 		everywhere("k3", "bb_finish", `{"lease":"`+lease+`","action":"save","content":"x"}`, `saved \S+`)
 		everywhere("k4", "bb_finish", `{"lease":"`+lease+`","action":"complete"}`, `completed claims/a`)
 		for node := range 3 { // each node knows that the agent has seen the file
-			if got := post(t.Context(), c, c.URL(node)+"/mcp", "", "mem_create", `{"path":"/shared_memory/a","file_text":"x"}`); strings.Contains(got, "isError") {
+			input := fmt.Sprintf(`{"path":"/shared_memory/a","file_text":"by node %d","expected_version":%[1]d}`, node)
+			if got := post(t.Context(), c, c.URL(node)+"/mcp", "", "mem_create", input); strings.Contains(got, "isError") {
 				t.Error(got)
 			}
 		}

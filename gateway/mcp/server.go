@@ -12,6 +12,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/modeltext"
+	"raftboard/client/tooldef"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/toolset"
 )
@@ -73,7 +74,7 @@ func (s *session) during(ctx context.Context, name string, input []byte) (contex
 func (s *session) call(ctx context.Context, tool toolset.Tool, input []byte) *client.Observation {
 	ctx, cancel := s.during(ctx, tool.Name, input)
 	defer cancel()
-	seen, err := tool.Call(ctx, s.caller(ctx), input)
+	seen, err := tool.Call(tooldef.WithSharedLoop(ctx), s.caller(ctx), input) // no host tells which of its subagents calls
 	if err != nil {
 		seen = toolset.Explain(tool.Name, err)
 	}

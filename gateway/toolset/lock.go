@@ -71,7 +71,8 @@ func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation
 	}
 	out := lines{"locked " + counted(uint64(len(res.Locks)), "path") + a.keepLocks(grant, res.Locks, item)}
 	if again := slices.DeleteFunc(slices.Clone(res.Locks), func(l *boardpb.PathLock) bool { return !l.Renewed }); len(again) > 0 {
-		out.add("You already held %d of them.", len(again))
+		// A subagent shares its parent's session, and so would be granted its parent's lock.
+		out.add("You already held %d of them. If you did not lock them yourself, another agent in your session did: leave those files alone.", len(again))
 	}
 	if !slices.Equal(paths, in.Paths) { // a model in a subdirectory may have meant a path from the top
 		const hasMoreRows = false

@@ -35,7 +35,7 @@ async def work(bridge, node):
     await call(bridge, "mem_create", path=path, file_text="first")
     assert "call mem_view" in await call(node, "mem_create", path=path, file_text="second", refused=True)
     assert "first" in await call(node, "mem_view", path=path)
-    await call(node, "mem_create", path=path, file_text="second")
+    await call(node, "mem_create", path=path, file_text="second", expected_version=1)
 
 
 async def main(stdio, http):
