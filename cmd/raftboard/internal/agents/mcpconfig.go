@@ -178,10 +178,7 @@ func (a *app) bridgeCommand(fs *pflag.FlagSet) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	command := []string{binary, "mcp"}
-	if name := a.profileToPin(); name != "" {
-		command = append(command, "--profile", name)
-	}
+	command := []string{binary, "mcp", "--profile", a.profileToPin()}
 	for _, name := range []string{"endpoints", "board", "as", "agent", "toolsets", "timeout", "server-name", "cacert", "cert", "key", "token-file"} {
 		value := fs.Lookup(name).Value.String()
 		if !fs.Changed(name) || value == "" {
@@ -201,15 +198,12 @@ func (a *app) bridgeCommand(fs *pflag.FlagSet) ([]string, error) {
 }
 
 // profileToPin returns the value of --profile for the bridge. That value keeps an agent with this cluster when its user switches
-// profiles, or reuses the profile's name for another cluster. It is "" for a user without profiles, who needs no such flag.
+// profiles, or reuses the profile's name for another cluster. It also does so at the user's first login.
 func (a *app) profileToPin() string {
 	if p := a.g.ProfileInUse(); p != nil {
 		return p.Pin()
 	}
-	if names, _ := profile.UserStore().Names(); len(names) > 0 || a.g.Typed("profile") {
-		return profile.None
-	}
-	return ""
+	return profile.None
 }
 
 // isBareHTTPURL tells whether u is an http or https address without a user, a query or a fragment.

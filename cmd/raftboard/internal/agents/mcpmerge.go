@@ -111,6 +111,11 @@ func (a *app) portable(server mcpconfig.Server, path string) mcpconfig.Server {
 	if len(server.Command) == 0 {
 		return server
 	}
+	// A user who has never logged in has chosen nothing for the others, so they keep their own logins.
+	if names, _ := profile.UserStore().Names(); len(names) == 0 && !a.g.Typed("profile") {
+		i := slices.Index(server.Command, "--profile")
+		server.Command = slices.Concat(server.Command[:i], server.Command[i+2:])
+	}
 	var personal []string
 	if _, err := exec.LookPath(binaryName); err == nil {
 		server.Command = slices.Concat([]string{binaryName}, server.Command[1:])
