@@ -90,8 +90,9 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 	case o.url == "":
 		server.Command, err = a.bridgeCommand(fs)
 	default:
-		o.agent = cmp.Or(o.agent, a.g.AsName(), host.Name)
-		server, err = a.httpServer(o)
+		// We make up no name for the loop, because all sessions of the host would share it, and be granted each other's items and locks.
+		o.agent = cmp.Or(o.agent, a.g.AsName())
+		server, err = a.httpServer(host, o)
 	}
 	if err != nil {
 		return err
@@ -150,6 +151,8 @@ func (a *app) adviseOnMCPLogin(host mcpconfig.Host, server mcpconfig.Server, o m
 	}
 	if o.agent != "" {
 		a.console.Warn("all sessions under the name %s count as one agent: give each its own --agent", o.agent)
+	} else if o.url != "" {
+		a.console.Warn("to let the agent replace shared files and lock without an item, give --agent a name that only one session uses")
 	}
 }
 
@@ -213,7 +216,7 @@ func isBareHTTPURL(u *url.URL) bool {
 	return isHTTP && u.Host != "" && !hasExtras
 }
 
-func (a *app) httpServer(o mcpConfigOptions) (mcpconfig.Server, error) {
+func (a *app) httpServer(host mcpconfig.Host, o mcpConfigOptions) (mcpconfig.Server, error) {
 	u, err := url.Parse(o.url)
 	if err != nil || !isBareHTTPURL(u) {
 		return mcpconfig.Server{}, exitcode.Usagef("--url http://127.0.0.1:8972", "--url must be an http or https address without a password or a query")
@@ -231,7 +234,12 @@ func (a *app) httpServer(o mcpConfigOptions) (mcpconfig.Server, error) {
 		}
 		u.Path, u.RawQuery = u.Path+"/mcp", query.Encode()
 	}
-	headers := map[string]string{"Raftboard-Agent": o.agent}
+	headers := map[string]string{}
+	if o.agent != "" {
+		headers["Raftboard-Agent"] = o.agent
+	} else if u.Scheme == "http" { // no token gives the agent a name
+		headers["Raftboard-As"] = host.Name
+	}
 	if a.g.As != "" {
 		headers["Raftboard-As"] = a.g.As
 	}

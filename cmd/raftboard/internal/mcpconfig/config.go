@@ -66,6 +66,9 @@ func combineEntry(old, entry object, s Server) {
 		}
 		old[name] = value
 	}
+	if headers, ok := old["http_headers"].(object); ok && len(headers) == 0 { // dotted keys, which we write in TOML, cannot say "empty"
+		delete(old, "http_headers")
+	}
 }
 
 // plain gives a value the types that a parser would, so that the two can be compared.
