@@ -8,6 +8,6 @@
 // turns.go orders those that conflict, and blame.go decides whose fault a failure is. follow.go keeps the branch at the
 // tip, compare.go finds where board and branch disagree, and save.go and sweep.go look after work that did not land.
 //
-// Checks and hooks may run more than once. If a person pushes to the branch during a check, the worker repeats that check, up to
-// twice. The commit hooks run a second time if one of them has formatted files. The pre-push hook also runs when the worker starts.
+// Checks and hooks may run more than once. If a person pushes to the branch during a check, the worker repeats that check.
+// The commit hooks run a second time if one of them has formatted files. The pre-push hook also runs when the worker starts.
 package land

@@ -152,10 +152,9 @@ func (a *attempt) moveTip(ctx context.Context, old tip) error {
 }
 
 // checkOnNewest sets a.candidate to the work on top of a commit that is on the branch. If a person has pushed during the check, it
-// rebases and checks again. It does so only a few times, because people may push faster than a check runs.
+// rebases and checks again. It never gives up on that, because two changes that pass alone may fail together.
 func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
-	const mostChecks = 3
-	for checks := 0; ; checks++ {
+	for {
 		if err := a.followUntilFirst(ctx); err != nil {
 			return view{}, err
 		}
@@ -176,10 +175,6 @@ func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
 		// it pass.
 		case c.base == v.head, !c.movesTip() && q.contains(v.head, c.base):
 			return v, nil
-		case checks >= mostChecks && q.contains(v.head, c.base) && q.contains(c.base, v.tip.Commit):
-			// The checks are used up, and only people have pushed since the last one. So just test for a conflict with their commits,
-			// which would stop all landing if it turned up after the completion.
-			return v, a.applyTo(ctx, v.head)
 		case q.err != nil:
 			return v, q.err
 		}
