@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"time"
@@ -17,7 +18,7 @@ import (
 // PostAllOptions are the options of PostAll. The zero value posts the list, or resumes it.
 type PostAllOptions struct {
 	// Afresh ignores how far an interrupted run got, so items that were purged since are posted
-	// again. The board does not record the progress of this run either.
+	// again. No later run resumes this one either.
 	Afresh bool
 	// ID, of at most 64 bytes, is the name under which the board records how far the list has got, and [Board.Describe]
 	// shows that. It must differ between lists. The default is a hash of the keys and values.
@@ -73,6 +74,7 @@ type Posted struct {
 //
 // After an error, Posted counts the batches that were acknowledged. Call PostAll again with the same
 // list to post the rest: the board skips what it had, even items that were finished and purged since.
+// Until then the list keeps its queue open, so that nobody takes a part of it for the whole.
 // If items exist with other values, it posts the rest, and returns an error that is both ErrExists and [ErrPartial].
 func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAllOptions) (Posted, error) {
 	return b.PostFunc(ctx, len(items), func(i int) (*boardpb.Item, error) { return items[i], nil }, opts)
@@ -124,6 +126,9 @@ func (b *Board) postBatches(ctx context.Context, count int, item func(index int)
 	if err := b.checkBacklog(ctx, list, id, opts); err != nil || opts.DryRun {
 		return total, err
 	}
+	if opts.Afresh {
+		id = rand.Text() // under a name of its own, this run skips nothing
+	}
 	offset := 0
 	post := func(ctx context.Context, w writes) error {
 		for offset < count {
@@ -132,7 +137,9 @@ func (b *Board) postBatches(ctx context.Context, count int, item func(index int)
 				return err
 			}
 			op := &boardpb.Enqueue{Items: batch, SkipExisting: true, Fence: parent, Children: opts.Child, Step: step}
-			if !opts.Afresh {
+			// A list in several parts keeps its queue open, for which the board needs a record even of a fresh run.
+			mayBeSplit := len(batch) < count || opts.WaitForRoom > 0
+			if !opts.Afresh || mayBeSplit && !opts.Child {
 				op.Backlog = &boardpb.Backlog{Id: id, Offset: uint64(offset), Total: uint64(count)}
 			}
 			res, sent, err := enqueueWhenRoom(ctx, w, op, opts.WaitForRoom)

@@ -251,6 +251,11 @@ func TestManySumsWaitForTheJobThatHasForgottenTheirParts(t *testing.T) {
 	r.postStep("claims/stranger", "claims/elsewhere/*")
 	r.outside(sendBack, "claims/p")
 	r.finishItem("claims/stranger")
+	r.outside(`op purge {pattern: "claims/pay/*/old" state: LEASE_STATE_PARKED cancelled: true}`)
+	r.outside("purge claims/pay/*/old done")
+	r.outside(`op cancel_items {items {pattern: "claims/sum/0"}}`)
+	r.outside(`op retry_items {items {pattern: "claims/sum/0" statuses: ITEM_STATUS_CANCELLED}}`) // it looks for the job anew
+	r.settle()
 	if c := r.board().Counts()[0]; c.Blocked != 20 {
 		t.Errorf("the redo has left %v", c)
 	}

@@ -1,10 +1,12 @@
 package transport_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
@@ -65,4 +67,42 @@ func TestAStuckWorkerHearsOnlyOfCausesWithinItsKeys(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAWorkerWaitsForARunningPostAndEndsOnceItHasStalled(t *testing.T) {
+	t.Parallel()
+	for _, afresh := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			g, ctx := guardedCluster(t), t.Context()
+			_, token := g.token(workerNamed("ann"), 0)
+			b := g.client(client.Config{Token: token}).Board("default")
+			_, err := b.PostAll(ctx, []*boardpb.Item{{Key: "claims/report", Value: []byte("1"), After: []string{"claims/big/*"}}}, client.PostAllOptions{})
+			wantError(t, "report", err, nil)
+			rows := []*boardpb.Item{{Key: "claims/big/1", Value: []byte("1")}, {Key: "claims/big/2", Value: []byte("1")}}
+			crash := errors.New("crash")
+			_, err = b.PostAll(ctx, rows, client.PostAllOptions{Afresh: afresh, Ready: func(batch []*boardpb.Item, indexes []int) ([]*boardpb.Item, error) {
+				if indexes[0] > 0 {
+					return nil, crash
+				}
+				return batch[:1], nil
+			}})
+			wantError(t, "post", err, crash)
+			_, err = b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_CancelItems{CancelItems: &boardpb.CancelItems{Items: &boardpb.Selection{Pattern: rows[0].Key}}}})
+			wantError(t, "cancel", err, nil)
+			wantVerdict := func(pattern string, want wirepb.Verdict, says string) {
+				t.Helper()
+				answer, _, err := b.Advice(ctx, &wirepb.AdviceQuery{Ask: wirepb.AdviceQuery_ASK_IDLE, Pattern: pattern, UntilEmpty: true})
+				if err != nil || answer.Verdict != want || !strings.Contains(fmt.Sprint(answer.Notices), says) {
+					t.Errorf("afresh %t, %s: %v, %v", afresh, pattern, answer, err)
+				}
+			}
+			_, err = b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{Nonce: "worker", TtlMs: 600_000}}})
+			wantError(t, "loop", err, nil)
+			wantVerdict("claims/big/*", wirepb.Verdict_VERDICT_GO_ON, "")
+			wantVerdict("claims/r*", wirepb.Verdict_VERDICT_GO_ON, "")
+			time.Sleep(20 * time.Second)
+			wantVerdict("claims/big/*", wirepb.Verdict_VERDICT_DONE, "only 1 of its 2 items")
+			wantVerdict("claims/r*", wirepb.Verdict_VERDICT_STUCK, "")
+		})
+	}
 }

@@ -11,6 +11,9 @@ func ToCome(queue *wirepb.QueueAnswer) string {
 	f := queue.GetFeeders()
 	switch {
 	case queue.GetOpen():
+		if post := advice.UnfinishedPost(queue); post != nil {
+			return post.Rule.Reason + " " + post.Rule.Pattern
+		}
 		return "the queue is open, so more items are coming"
 	case f.GetAwaited()+f.GetPaused()+f.GetParked()+f.GetStuck() > 0:
 		return advice.Feeders(queue)

@@ -24,7 +24,9 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 	},
 	usesLevel6: func(o *boardpb.Enqueue) bool { return o.GetChildren() || o.GetStep() != "" || asksQuestion(o) },
 	usesLevel7: func(o *boardpb.Enqueue) bool {
-		return slices.ContainsFunc(o.GetItems(), func(item *boardpb.Item) bool { return item.GetAcceptGaps() || item.GetSignal() })
+		list := o.GetBacklog()
+		hasFieldOfRecord := list.GetQueue() != "" || list.GetLastKey() != "" || list.GetSkippedAreMerged()
+		return hasFieldOfRecord || slices.ContainsFunc(o.GetItems(), func(item *boardpb.Item) bool { return item.GetAcceptGaps() || item.GetSignal() })
 	},
 	keys: func(o *boardpb.Enqueue) []string {
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
@@ -106,6 +108,8 @@ func postItems(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 			continue
 		case exists:
 			r = existsAlready(x, item.Key)
+		case progress.isInDoubt(x, row, item.Key) && !o.Children:
+			r = &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: item.Key, Field: fieldPerhapsPosted}
 		default:
 			r = postItem(x, item, progress.expectedDependents(x, item, row))
 			progress.mark(row, onBoard)
@@ -131,7 +135,10 @@ func postItems(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	if r := refusePostedCycle(x, o, waiting); r != nil {
 		return r
 	}
-	progress.save(x, len(o.Items))
+	if r := progress.save(x, o); r != nil {
+		return r
+	}
+	giveUpReplacedLists(x, o)
 	return out
 }
 
@@ -233,6 +240,7 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 	l.Priority, l.Needs = item.Priority, item.Needs
 	l.Assignee, l.Question = item.Assignee, item.Question
 	setAcceptsGaps(l, item)
+	markAsRow(x, l)
 	expect(x, l, expectedDependents)
 	if item.DelayMs > 0 {
 		l.DelayMs, l.FreeTMs = item.DelayMs, x.T()+item.DelayMs
@@ -390,6 +398,9 @@ const (
 	fieldInput        = "input"         // compacted: the item has lost its input
 	fieldLostNeed     = "lost_need"     // wrong_state: a prerequisite was removed before it was done
 	fieldNeededResult = "needed_result" // wrong_state: the key holds a result that unfinished items need
+
+	fieldPerhapsPosted = "perhaps_posted" // wrong_state: an earlier run of the list may have posted the row
+	fieldOpenLists     = "open_lists"     // too_large: too many lists are unfinished
 )
 
 // reasonHeldUp goes with fieldBlocked if the item is blocked until somebody acts.
@@ -406,6 +417,12 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 	switch {
 	case r.Field == fieldPosted && r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
 		return fmt.Sprintf("the item %s exists already", r.Key), "choose another key, or look at the item: {why $key}; with accept_identical, posting the very same item again is no conflict"
+	case r.Field == fieldPerhapsPosted:
+		return "an earlier run of this list skipped so many rows that the board cannot tell whether it posted " + r.Key,
+			"take the rows that were done and purged out of the list, or post it afresh, which posts those again"
+	case r.Field == fieldOpenLists:
+		return fmt.Sprintf("%d posts of many items are unfinished on this board, which is the limit", r.Limit),
+			"post again when some have ended; {queue-list} shows them, and {queue-finish PATTERN} gives up those that were interrupted"
 	case r.Field == fieldNoItem && r.Outcome == boardpb.Outcome_OUTCOME_HELD:
 		return fmt.Sprintf("%s cannot be posted while %s holds it by name", r.Key, r.Holder),
 			"post again when it is released, or choose another key; {why $key} shows the lease"

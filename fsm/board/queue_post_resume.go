@@ -35,7 +35,8 @@ type listProgress struct {
 	// skipped has the rows that were sent and not posted, because their keys were in use. It is a copy of the stored set, which mark
 	// changes in place. A row below sent that is not in it has been posted, or counts as posted.
 	skipped  rowRanges
-	replaces bool // see replacesList
+	known    *boardpb.Backlog // the list's record, or nil
+	replaces bool             // see replacesList
 }
 
 func progressOf(x *state.Txn, part *boardpb.Backlog) *listProgress {
@@ -48,7 +49,7 @@ func progressOf(x *state.Txn, part *boardpb.Backlog) *listProgress {
 		// A list of another length is another list, whatever its producer calls it.
 		sameLength := known.Total == part.Total || listsMatchByIDAlone(x)
 		if known.Id == id && sameLength && !isForgotten(x.T(), known) {
-			p.sent, p.skipped = max(known.Offset, known.Sent), slices.Clone(known.Skipped)
+			p.known, p.sent, p.skipped = known, max(known.Offset, known.Sent), slices.Clone(known.Skipped)
 		}
 	}
 	return p
@@ -58,6 +59,11 @@ func progressOf(x *state.Txn, part *boardpb.Backlog) *listProgress {
 // hand, because a producer that then sends the row again wants the item back.
 func (p *listProgress) took(x *state.Txn, row uint64, key string) bool {
 	return row < p.sent && !p.skipped.has(row) && !x.Key(key).Deleted()
+}
+
+// isInDoubt tells whether a row whose key is free counts as skipped, although it may have been posted, done and removed.
+func (p *listProgress) isInDoubt(x *state.Txn, row uint64, key string) bool {
+	return p.known.GetSkippedAreMerged() && row < p.sent && p.skipped.has(row) && !x.Key(key).Deleted()
 }
 
 // mark records whether a row is on the board or was skipped.
@@ -77,30 +83,34 @@ func (p *listProgress) expectedDependents(x *state.Txn, item *boardpb.Item, row 
 	return item.ExpectedDependents
 }
 
-// save records the list's progress after this part, which has n rows. It records nothing if rows are missing between the
+// save records the list's progress after the part o, or returns a refusal. It records nothing if rows are missing between the
 // earlier parts and this one.
-func (p *listProgress) save(x *state.Txn, n int) {
+func (p *listProgress) save(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	if p.part == nil || p.part.Offset > p.sent {
-		return
+		return nil
 	}
-	record := &boardpb.Backlog{Id: backlogID(x, p.part), Offset: max(p.sent, p.part.Offset+uint64(n)), Total: p.part.Total}
+	record := &boardpb.Backlog{Id: backlogID(x, p.part), Offset: max(p.sent, p.part.Offset+uint64(len(o.Items))), Total: p.part.Total}
 	// With skipped rows, Offset is the first of them, and Sent says how far the producer has got.
 	if len(p.skipped) > 0 {
 		record.Sent = record.Offset
 		record.Offset = p.skipped[0]
+		mustMerge := len(p.skipped) > 2*maxSkippedRanges && !state.ListsCountAsComplete(x)
+		record.SkippedAreMerged = mustMerge || p.known.GetSkippedAreMerged()
 		record.Skipped = p.skipped.atMost(maxSkippedRanges)
 	}
+	keepQueueOpen(x, record, p.known, o)
 	unchanged := func(known *boardpb.Backlog) bool {
 		return known.Id == record.Id && slices.Equal(known.Skipped, record.Skipped)
 	}
 	// If the whole list had been sent before, its record is saved again only if it is missing or its skipped rows have changed.
 	if p.sent < p.part.Total || !slices.ContainsFunc(x.Backlogs(), unchanged) {
-		saveBacklog(x, record)
+		return saveBacklog(x, record)
 	}
+	return nil
 }
 
 // maxSkippedRanges bounds a list's record. Beyond it, some rows that were posted count as skipped, and a
-// second run posts them again if they have been removed.
+// second run is refused at the first such row whose key is free.
 const maxSkippedRanges = 64
 
 // rowRanges is a set of rows, as the ascending bounds of half-open ranges: start, end, start, end and so on.
@@ -144,7 +154,7 @@ func (r rowRanges) atMost(n int) rowRanges {
 // saveBacklog stores the record of a list, and drops expired records. It keeps the record of a complete list only on a board
 // that removes done items automatically. The producer may die before it hears the last answer, and on such a board its second
 // run could not tell from the keys which rows were posted.
-func saveBacklog(x *state.Txn, record *boardpb.Backlog) {
+func saveBacklog(x *state.Txn, record *boardpb.Backlog) *boardpb.Result {
 	// If neither case applies, UntilTMs stays 0. The record has then expired at once, and is dropped below.
 	if !isComplete(record) {
 		record.UntilTMs = x.T() + state.BacklogIdleMs
@@ -155,12 +165,22 @@ func saveBacklog(x *state.Txn, record *boardpb.Backlog) {
 		isReplaced := known != record && known.Id == record.Id
 		return isReplaced || isForgotten(x.T(), known)
 	})
-	if len(list) > state.MaxBacklogs {
-		// Drop the oldest complete list, or the oldest of all if none is complete.
-		oldest := max(0, slices.IndexFunc(list, isComplete))
+	for len(list) > state.MaxBacklogs {
+		// Drop the oldest complete list, or else the oldest that keeps no queue open.
+		oldest := slices.IndexFunc(list, isComplete)
+		if oldest < 0 {
+			oldest = slices.IndexFunc(list, func(known *boardpb.Backlog) bool { return !state.KeepsQueueOpen(known) })
+		}
+		if oldest < 0 {
+			break
+		}
 		list = slices.Delete(list, oldest, oldest+1)
 	}
-	x.PutBacklogs(list)
+	if len(list) > state.MaxOpenLists {
+		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: fieldOpenLists, Got: uint64(len(list)), Limit: state.MaxOpenLists}
+	}
+	x.ReplaceLists(list)
+	return nil
 }
 
 // backlogUnderWay tells whether a producer may still come back to post the rest of its list.

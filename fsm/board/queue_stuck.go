@@ -33,8 +33,8 @@ func newStuckFinder(b *state.Board) stuckFinder {
 }
 
 // cause returns the item that makes l stuck, directly or through other items, or nil. A cause is a needed item that is parked
-// or cancelled, an outdated item, or a blocked item that comes after a pattern which no item has matched. It may be l itself. The depth-first
-// search uses its own stack, because a chain of items may be as long as the board.
+// or cancelled, an outdated item, or a blocked item that comes after a pattern which no item has matched or whose post has stalled.
+// It may be l itself. The depth-first search uses its own stack, because a chain of items may be as long as the board.
 func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 	switch {
 	case l.State == parked:
@@ -91,7 +91,7 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 	}
 	l := f.board.Lease(o.name)
 	isSought := l.Key == f.own.GetKey() || f.also != nil && f.also(l)
-	if l.State == parked || isSought || unmatchedPattern(f.board, l) != "" {
+	if l.State == parked || isSought || unmatchedPattern(f.board, l) != "" || awaitsStalledList(f.board, l) {
 		return l, nil
 	}
 	if lineage.IsOutdated(l) && !handsOnOutdatedResults(f.board) {
@@ -164,7 +164,7 @@ func isPending(s boardpb.ItemStatus) bool {
 func unmatchedPattern(b *state.Board, l *boardpb.Lease) (found string) {
 	state.Patterns(l.After, func(entry string, bit uint32) {
 		isUnmatched := l.Awaiting && l.Unmatched&bit != 0
-		if p, _ := state.ParsePattern(entry); isUnmatched && l.Lineage.GetFeeder() == "" && b.OpenRule(p) == "" {
+		if p, _ := state.ParsePattern(entry); isUnmatched && l.Lineage.GetFeeder() == "" && b.DeclaredOpen(p) == "" && len(b.AwaitedLists(l, p)) == 0 {
 			found = entry
 		}
 	})

@@ -47,6 +47,7 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	for _, entry := range unmetAfter(b, l, whyWaiting) {
 		rows = append(rows, whyAfter(b, entry))
 	}
+	rows = append(rows, whyUnfinishedPosts(b, l)...)
 	// The item may also wait for items that a trigger will post. feeder is then the key of an item whose completion will fire
 	// the trigger, or a pattern if the trigger has fired and still has to post. A key is shown only if the reader may see it.
 	if feeder := l.Lineage.GetFeeder(); strings.Contains(feeder, "*") {
@@ -145,6 +146,9 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 			Wording: hint.New("{accept $key}", cause.Key)}
 	case lineage.OutdatedBy(cause) != "" && cause.State != free:
 		return WhyRow{What: "stuck", About: "it cannot run, because the work of " + cause.Key + " no longer stands", Wording: hint.New("{why $key}", cause.Key)}
+	}
+	if awaitsStalledList(b, cause) {
+		return WhyRow{What: "stuck", About: cause.Key + " waits for the rest of a post that has stopped", Wording: hint.New("{queue-list}")}
 	}
 	entry := unmatchedPattern(b, cause)
 	if entry == "" {

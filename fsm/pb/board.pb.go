@@ -7496,10 +7496,14 @@ type Backlog struct {
 	Total    uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`                         // the length of the list
 	UntilTMs int64                  `protobuf:"varint,4,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // in the record: when the board forgets a complete list, or takes an unfinished one as abandoned
 	// In the record, from feature level 3 on. There offset is the first item that the board has not taken.
-	Sent          uint64   `protobuf:"varint,5,opt,name=sent,proto3" json:"sent,omitempty"`              // how far the producer got, if that is beyond offset
-	Skipped       []uint64 `protobuf:"varint,6,rep,packed,name=skipped,proto3" json:"skipped,omitempty"` // pairs of from and below: items before sent that were not posted
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Sent    uint64   `protobuf:"varint,5,opt,name=sent,proto3" json:"sent,omitempty"`              // how far the producer got, if that is beyond offset
+	Skipped []uint64 `protobuf:"varint,6,rep,packed,name=skipped,proto3" json:"skipped,omitempty"` // pairs of from and below: items before sent that were not posted
+	// In the record, from feature level 7 on.
+	Queue            string `protobuf:"bytes,7,opt,name=queue,proto3" json:"queue,omitempty"`                                                  // the pattern that it keeps open until it is complete or given up
+	LastKey          string `protobuf:"bytes,8,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`                               // with queue: of the last item that was sent; another list with this key takes its place
+	SkippedAreMerged bool   `protobuf:"varint,9,opt,name=skipped_are_merged,json=skippedAreMerged,proto3" json:"skipped_are_merged,omitempty"` // skipped was too long, and so includes items that were posted
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Backlog) Reset() {
@@ -7572,6 +7576,27 @@ func (x *Backlog) GetSkipped() []uint64 {
 		return x.Skipped
 	}
 	return nil
+}
+
+func (x *Backlog) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *Backlog) GetLastKey() string {
+	if x != nil {
+		return x.LastKey
+	}
+	return ""
+}
+
+func (x *Backlog) GetSkippedAreMerged() bool {
+	if x != nil {
+		return x.SkippedAreMerged
+	}
+	return false
 }
 
 // Purge removes finished items for good, in one bounded step (feature level 2). The answer has a tally.
@@ -13447,6 +13472,7 @@ type Lineage struct {
 	ResultErased  bool     `protobuf:"varint,28,opt,name=result_erased,json=resultErased,proto3" json:"result_erased,omitempty"`      // it is done, and its result was erased
 	TraceParent   string   `protobuf:"bytes,29,opt,name=trace_parent,json=traceParent,proto3" json:"trace_parent,omitempty"`          // the TraceContext of whoever posted it
 	TraceState    string   `protobuf:"bytes,30,opt,name=trace_state,json=traceState,proto3" json:"trace_state,omitempty"`
+	ListMark      uint32   `protobuf:"varint,31,opt,name=list_mark,json=listMark,proto3" json:"list_mark,omitempty"` // it is a row of this list (see Backlog), and so does not wait for the rest of it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13689,6 +13715,13 @@ func (x *Lineage) GetTraceState() string {
 		return x.TraceState
 	}
 	return ""
+}
+
+func (x *Lineage) GetListMark() uint32 {
+	if x != nil {
+		return x.ListMark
+	}
+	return 0
 }
 
 // InputGaps says what is missing from the input of an attempt, or no longer stands (feature level 5).
@@ -13966,6 +13999,7 @@ type Ancestry struct {
 	Patterns      []string               `protobuf:"bytes,3,rep,name=patterns,proto3" json:"patterns,omitempty"`      // keys and patterns of the items that were too many to list
 	Incomplete    bool                   `protobuf:"varint,4,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // it may also rest on others
 	Rev           uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`               // of the version
+	Unlisted      string                 `protobuf:"bytes,6,opt,name=unlisted,proto3" json:"unlisted,omitempty"`      // a pattern of the sources of removed inputs that did not fit into refs (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14033,6 +14067,13 @@ func (x *Ancestry) GetRev() uint64 {
 		return x.Rev
 	}
 	return 0
+}
+
+func (x *Ancestry) GetUnlisted() string {
+	if x != nil {
+		return x.Unlisted
+	}
+	return ""
 }
 
 // Ended tells a loop that one of its leases ended without its doing (SPEC LS-20).
@@ -19945,7 +19986,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vaccept_gaps\x18\x0e \x01(\bR\n" +
 	"acceptGaps\x12\x16\n" +
 	"\x06signal\x18\x0f \x01(\bR\x06signalB\v\n" +
-	"\t_priority\"\x93\x01\n" +
+	"\t_priority\"\xf2\x01\n" +
 	"\aBacklog\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x14\n" +
@@ -19953,7 +19994,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"until_t_ms\x18\x04 \x01(\x03R\buntilTMs\x12\x12\n" +
 	"\x04sent\x18\x05 \x01(\x04R\x04sent\x12\x18\n" +
-	"\askipped\x18\x06 \x03(\x04R\askipped\"\xeb\x01\n" +
+	"\askipped\x18\x06 \x03(\x04R\askipped\x12\x14\n" +
+	"\x05queue\x18\a \x01(\tR\x05queue\x12\x19\n" +
+	"\blast_key\x18\b \x01(\tR\alastKey\x12,\n" +
+	"\x12skipped_are_merged\x18\t \x01(\bR\x10skippedAreMerged\"\xeb\x01\n" +
 	"\x05Purge\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\"\n" +
@@ -20613,7 +20657,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
 	"\rsince_wall_ms\x18\x02 \x01(\x03R\vsinceWallMs\x12\x1a\n" +
-	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xfc\b\n" +
+	"\breviewer\x18\x03 \x01(\tR\breviewer\"\x99\t\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -20655,7 +20699,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rresult_erased\x18\x1c \x01(\bR\fresultErased\x12!\n" +
 	"\ftrace_parent\x18\x1d \x01(\tR\vtraceParent\x12\x1f\n" +
 	"\vtrace_state\x18\x1e \x01(\tR\n" +
-	"traceState\"f\n" +
+	"traceState\x12\x1b\n" +
+	"\tlist_mark\x18\x1f \x01(\rR\blistMark\"f\n" +
 	"\tWithdrawn\x12\x19\n" +
 	"\x15WITHDRAWN_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fWITHDRAWN_CAUSE\x10\x01\x12\x13\n" +
@@ -20685,7 +20730,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vremoved_pos\x18\x06 \x01(\x04R\n" +
 	"removedPos\x12\x16\n" +
 	"\x06redoes\x18\a \x01(\bR\x06redoes\x12!\n" +
-	"\fearlier_from\x18\b \x01(\tR\vearlierFrom\"~\n" +
+	"\fearlier_from\x18\b \x01(\tR\vearlierFrom\"\x9a\x01\n" +
 	"\bAncestry\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x12\n" +
 	"\x04refs\x18\x02 \x03(\tR\x04refs\x12\x1a\n" +
@@ -20693,7 +20738,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\x04 \x01(\bR\n" +
 	"incomplete\x12\x10\n" +
-	"\x03rev\x18\x05 \x01(\x04R\x03rev\"\xe0\x01\n" +
+	"\x03rev\x18\x05 \x01(\x04R\x03rev\x12\x1a\n" +
+	"\bunlisted\x18\x06 \x01(\tR\bunlisted\"\xe0\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +

@@ -64,6 +64,10 @@ func citesSkippedNumbers(in leveled) bool { return !in.AtLevel(Level7) }
 // jobsWriteWithoutLoop tells whether a version has a loop only if its command had one.
 func jobsWriteWithoutLoop(in leveled) bool { return !in.AtLevel(Level7) }
 
+// ListsCountAsComplete tells whether a list of items that is posted only in part leaves its queue closed. A second run of a list then
+// also posts a row again if the board cannot tell whether the first run has.
+func ListsCountAsComplete(in leveled) bool { return !in.AtLevel(Level7) }
+
 // handsOnAnyResult tells whether an item starts, with a warning at most, although its inputs are outdated, invalidated or gone, or a
 // question that it needs was answered no. A job then also drops its waits when it is done, and keeps its steps when a wait begins anew.
 func handsOnAnyResult(in leveled) bool { return !in.AtLevel(Level7) }

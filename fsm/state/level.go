@@ -240,10 +240,12 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 // constant: the same for feature level 7.
 var firstLevel7Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Actor":            5,
+	"Ancestry":         6,
 	"AskedKeys":        1,
 	"AttachmentSweep":  4,
 	"AttemptLog":       29,
 	"Awaited":          17,
+	"Backlog":          7,
 	"BudgetCharge":     5,
 	"CancelItems":      4,
 	"ClusterRecord":    16,

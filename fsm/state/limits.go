@@ -63,6 +63,7 @@ const (
 	MaxNeeds         = 1024          // of one item
 	MaxDependents    = 100_000       // unfinished items that need one item: claims wait while its completion unblocks them
 	MaxBacklogs      = 64            // lists whose progress a board remembers
+	MaxOpenLists     = 256           // it remembers more only while they keep queues open
 	BacklogKeptMs    = 3_600_000     // how long it remembers a complete one
 	BacklogIdleMs    = 86_400_000    // how long a purge spares what an unfinished one is going to need
 	PurgeScan        = 4096          // keys that one step of a purge looks at

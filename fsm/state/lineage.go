@@ -147,6 +147,10 @@ func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
 	if wasSentBack := isDone(old) && !isDone(l) && !isDeleted; wasSentBack && x.mayHaveUnmarkedUsers(old) {
 		x.outdate(old, withdrawal{rev: x.changeRev(), ownItem: x.withdrawer})
 	}
+	// Whatever came after a cancelled item has run without it. A moot item was nobody's input.
+	if isBroughtBack := old.GetCancelled() && cameBack(old, l); isBroughtBack && old.Lineage.GetWithdrawn() != causeWithdrawn && !handsOnAnyResult(x) {
+		x.outdateFollowers(old, withdrawal{rev: x.changeRev(), ownItem: x.withdrawer})
+	}
 	// When an item becomes done, or a good result is sent back, its users are blocked or unblocked, and so pass the gate anyway.
 	was, is := lineage.StandingOf(old), lineage.StandingOf(l)
 	passGate := was == lineage.NoResult || was == lineage.Good && is == lineage.NoResult
@@ -198,6 +202,7 @@ func (x *Txn) noteRemoval(l *boardpb.Lease) {
 	}
 	if isDone(l) && !ignoresLineage(x) {
 		x.countGone(l)
+		x.handOverUnlisted(l)
 		x.handDownCause(l)
 		// The commit will walk the refs that the result was made from. That work is charged now, so that a purge stops within its
 		// work budget.

@@ -35,7 +35,7 @@ const (
 
 type ancestryIndex struct {
 	naming    links     // from each element of a record's Refs to its Ref
-	byPattern links     // the same for its Patterns, except those that are plain keys
+	byPattern links     // the same for its Patterns, except those that are plain keys, and from withUnlisted
 	unused    stringSet // records of versions that are gone, and on which nothing rests
 	memory    int       // the price of all records, in bytes of the memory budget
 
@@ -49,6 +49,7 @@ func (e *encoder) ancestry(board string, v *boardpb.Ancestry) Sum {
 	e.strs(v.Patterns)
 	e.flag(v.Incomplete)
 	e.u64(v.Rev)
+	e.textField(6, v.Unlisted)
 	return e.sum()
 }
 
@@ -191,6 +192,14 @@ func (b *board) indexAncestry(v *boardpb.Ancestry, sign int) {
 	}
 	index := &b.lineage.ancestry
 	index.memory += sign * (ancestryMemory + len(v.Ref) + (linkMemory+len(v.Ref))*len(v.Refs) + 2*textBytes(v.Refs) + int(NeedsBytes(v.Patterns)))
+	if v.Unlisted != "" {
+		index.memory += sign * (linkMemory + len(v.Ref) + len(v.Unlisted))
+		if sign > 0 {
+			index.byPattern.add(withUnlisted, v.Ref)
+		} else {
+			index.byPattern.remove(withUnlisted, v.Ref)
+		}
+	}
 	for _, ref := range v.Refs {
 		b.meter.spend(1)
 		if sign > 0 {
@@ -238,6 +247,6 @@ func (s *soundness) ancestry() {
 	}
 	ancestryTable.on(s.b).scan(func(ref string, r *Record[*boardpb.Ancestry]) bool {
 		v := r.newest()
-		return s.must(!isNoRef(ref) && !slices.ContainsFunc(v.Refs, isNoRef), "the ancestry of %q is not valid", ref)
+		return s.must(!isNoRef(ref) && !slices.ContainsFunc(v.Refs, isNoRef) && isPatternOrEmpty(v.Unlisted), "the ancestry of %q is not valid", ref)
 	})
 }

@@ -82,6 +82,11 @@ func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boar
 	expand := func(ref string) {
 		cites, stored := dropped[ref].GetCites(), b.ancestryOf(ref)
 		v.Incomplete = v.Incomplete || stored.GetIncomplete() || len(stored.GetPatterns()) > 0
+		if unlisted := stored.GetUnlisted(); unlisted != "" && v.Unlisted != "" && unlisted != v.Unlisted {
+			v.Unlisted = "**" // the record has room for one pattern
+		} else if unlisted != "" {
+			v.Unlisted = unlisted
+		}
 		for i, below := range slices.Concat(cites, stored.GetRefs()) {
 			if _, met := cited[below]; !met && canCite(below) {
 				cited[below] = i < len(cites)

@@ -73,18 +73,23 @@ func (x *Txn) eachFeedingJob(follower *boardpb.Lease, class string, each func(ke
 		})
 	}
 	Patterns(follower.After, func(entry string, _ uint32) {
-		// The list may lack the pattern itself, because the follower is newer or the list was too long. The pattern then has moot items.
-		if visit(entry); !more || x.afterGroup(entry).now().moot == 0 {
+		if visit(entry); !more {
 			return
 		}
+		// The list may lack the pattern itself. If the follower is newer, the pattern has moot items. If the list was too long, it
+		// has become a folder around the pattern, which must count even after those items were purged.
 		p, _ := ParsePattern(entry)
 		folder := folderOf(p.Prefix())
-		headsUnder(index, folder, func(listed string) {
-			x.s.budget.Spend(limits.ReadWork)
-			if other, _ := ParsePattern(listed); other.Overlaps(p) {
-				visit(listed)
-			}
-		})
+		if x.afterGroup(entry).now().moot > 0 {
+			headsUnder(index, folder, func(listed string) {
+				x.s.budget.Spend(limits.ReadWork)
+				if other, _ := ParsePattern(listed); other.Overlaps(p) {
+					visit(listed)
+				}
+			})
+		} else if folder+"**" != entry {
+			visit(folder + "**")
+		}
 		for folder != "" {
 			folder = folderOf(folder[:len(folder)-1])
 			visit(folder + "**")

@@ -72,25 +72,37 @@ func (x *Txn) mayHaveUnmarkedUsers(l *boardpb.Lease) bool {
 
 // outdate leaves follow-ups that mark the users of a done item.
 func (x *Txn) outdate(l *boardpb.Lease, w withdrawal) {
-	// begin starts the follow-up for head, which is l's key or a pattern that matches it. The field Made records the attempt
-	// that made the result. An existing follow-up for head starts again only for an earlier result, which more items may have used.
-	begin := func(head string) {
-		switch begun := x.followUp(outdatedLeft, head); {
-		case begun == nil || endedEarlier(l, begun.Made):
-			x.putWithdrawal(&boardpb.FollowUp{Kind: outdatedLeft, Key: head,
-				Made: &boardpb.Previous{Generation: l.Generation, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs}}, w)
-		case begun.CauseItem != "" && begun.CauseItem != w.ownItem:
-			x.putWithdrawal(&boardpb.FollowUp{Kind: outdatedLeft, Key: head, Made: begun.Made}, w)
-		}
-	}
 	for _, walk := range x.WaitersOf(l) {
-		begin(walk.Head)
+		x.outdateUsersOf(walk.Head, l, w)
 	}
 	// The index naming leads from a version to the results that were made from it.
-	if ref := "kv:" + l.ResultRef; x.b.lineage.ancestry.naming.has(ref) {
+	index := &x.b.lineage.ancestry
+	mayBeUnlisted := l.ResultRef != "" && index.byPattern.has(withUnlisted)
+	if ref := "kv:" + l.ResultRef; index.naming.has(ref) || mayBeUnlisted {
 		x.outdateVersion(ref, lineage.StatusRev(l), w)
 	}
 	x.firingsFor(l, x.outdateFiring)
+}
+
+// outdateFollowers leaves follow-ups that mark the items which come after l, and have begun since it ended.
+func (x *Txn) outdateFollowers(l *boardpb.Lease, w withdrawal) {
+	for _, walk := range x.WaitersOf(l) {
+		if walk.IsAfter {
+			x.outdateUsersOf(walk.Head, l, w)
+		}
+	}
+}
+
+// outdateUsersOf starts the follow-up for head, which is l's key or a pattern that matches it. The field Made records the attempt
+// that made the result. An existing follow-up for head starts again only for an earlier result, which more items may have used.
+func (x *Txn) outdateUsersOf(head string, l *boardpb.Lease, w withdrawal) {
+	switch begun := x.followUp(outdatedLeft, head); {
+	case begun == nil || endedEarlier(l, begun.Made):
+		x.putWithdrawal(&boardpb.FollowUp{Kind: outdatedLeft, Key: head,
+			Made: &boardpb.Previous{Generation: l.Generation, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs}}, w)
+	case begun.CauseItem != "" && begun.CauseItem != w.ownItem:
+		x.putWithdrawal(&boardpb.FollowUp{Kind: outdatedLeft, Key: head, Made: begun.Made}, w)
+	}
 }
 
 // endedEarlier tells whether the last attempt at l ended before another attempt, by wall time and then by board time.
@@ -244,11 +256,12 @@ func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 }
 
 // passesOverAncestry lists the passes for the ref of a result. If that version has been removed, it also marks the version's
-// firings. It does so at once, because they are few.
+// firings, and otherwise the results that do not list all their sources. It does so at once, because they are few.
 func (x *Txn) passesOverAncestry(ref string, w withdrawal) []userPass {
 	removed := !x.b.keeps(ref)
 	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(result string) { x.outdateResultOf(ref, removed, result, w) }}
 	if !removed {
+		x.outdateIfUnlisted(ref, w)
 		return []userPass{results}
 	}
 	x.outdateFiringsOf(ref)

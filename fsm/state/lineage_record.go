@@ -25,6 +25,7 @@ const (
 	feedsTag, feedsDepthTag, beganEarlyTag       = 25, 26, 27
 	resultErasedTag                              = 28
 	traceParentTag, traceStateTag                = 29, 30
+	listMarkTag                                  = 31
 )
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {
@@ -77,6 +78,7 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 	e.flagField(resultErasedTag, v.ResultErased)
 	e.textField(traceParentTag, v.TraceParent)
 	e.textField(traceStateTag, v.TraceState)
+	e.added(listMarkTag, uint64(v.ListMark))
 }
 
 func (r *reader) lineage(l *boardpb.Lease) {
@@ -138,6 +140,7 @@ func (r *reader) lineage(l *boardpb.Lease) {
 	if r.has(traceStateTag) {
 		v.TraceState = r.str()
 	}
+	v.ListMark = uint32(r.added(listMarkTag))
 }
 
 // linkMemory is the price of a pair in an index, beside its texts.

@@ -280,7 +280,7 @@ func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
 		if g.matched() {
 			unmatched &^= bit
 		}
-		awaiting = awaiting || unmatched&bit != 0 || x.IsOpen(g.pattern)
+		awaiting = awaiting || unmatched&bit != 0 || x.IsOpen(g.pattern) || x.awaitsList(l, g.pattern)
 	})
 	// A feeder is an unfinished item that will make a trigger or a job post an item that l comes after.
 	waitsForFeeder := l.Lineage.GetFeeder() != ""

@@ -422,8 +422,16 @@ func (b *Board) RuleStates() []RuleState {
 	return *b.ruleStates
 }
 
-// OpenRule is the pattern of a rule which says that more items of a pattern may come, or "".
-func (b *Board) OpenRule(p Pattern) (pattern string) {
+// OpenRule is the pattern of a rule or an unfinished list which says that more items of a pattern may come, or "".
+func (b *Board) OpenRule(p Pattern) string {
+	if lists := b.OpenLists(p); len(lists) > 0 {
+		return lists[0].Queue.String()
+	}
+	return b.DeclaredOpen(p)
+}
+
+// DeclaredOpen is OpenRule without the lists.
+func (b *Board) DeclaredOpen(p Pattern) (pattern string) {
 	ruleTable.all(b.published, func(r *boardpb.QueueRule) bool {
 		if r.Open && patternOf(r).Overlaps(p) {
 			pattern = r.Pattern

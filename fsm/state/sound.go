@@ -49,6 +49,7 @@ func (b *board) sound() error {
 	s.dayHistory()
 	s.followUps()
 	s.rules()
+	s.lists()
 	s.triggers()
 	s.patternRuns()
 	s.ancestry()

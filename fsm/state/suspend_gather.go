@@ -226,7 +226,7 @@ func (x *Txn) mayHaveRemoved(p Pattern, job *boardpb.Lease) bool {
 func (x *Txn) UnfinishedPattern(w *boardpb.JobWait) string {
 	for i, text := range w.Patterns {
 		p, _ := ParsePattern(text)
-		if !standsForChildren(w, i) && (x.IsOpen(p) || x.IsFed(&boardpb.Lease{After: []string{text}})) {
+		if !standsForChildren(w, i) && (x.IsOpen(p) || x.awaitsList(nil, p) || x.IsFed(&boardpb.Lease{After: []string{text}})) {
 			return text
 		}
 	}

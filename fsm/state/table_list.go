@@ -23,7 +23,7 @@ var tables, tableByArm = listTables(
 	withValues(partTable, "restore_part", storedPart.whole, (*encoder).restorePart, descriptor{commit: (*Txn).commitParts, load: loadPart}),
 	plain(readerTable, "readers", (*boardpb.Readers).GetRef, (*encoder).readers, descriptor{}),
 	plain(pairTable, "read_pair", keyOfPair, (*encoder).readPair, descriptor{}),
-	plain(usageTable, "usage", (*boardpb.Usage).GetPattern, (*encoder).usage, descriptor{commit: (*Txn).commitUsage}),
+	plain(usageTable, "usage", (*boardpb.Usage).GetPattern, (*encoder).usage, descriptor{commit: (*Txn).commitUsage, fork: (*forking).openLists}),
 	plain(waitTable, "wait", nil, nil, descriptor{commit: (*Txn).commitWaits, load: loadWait}),
 	phaseTable.custom(descriptor{commit: (*Txn).commitPhases, export: exportPhases, load: loadPhase, fork: (*forking).phases}, "phase", "phase_state"),
 	phaseDataTable.custom(descriptor{commit: (*Txn).commitPhaseData, export: exportPhaseData, load: loadPhaseData, fork: (*forking).phaseData}, "phase_data"),

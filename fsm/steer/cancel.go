@@ -25,6 +25,11 @@ func cancel(x *state.Txn, op *boardpb.CancelItems) *boardpb.Result {
 		take = cancelTrees
 	}
 	r := take(c)
+	// Whoever cancels all of a queue does not want the rest of an interrupted post either.
+	cancelsAll := len(op.Items.Statuses) == 0 && !op.Items.DryRun && r.Outcome == boardpb.Outcome_OUTCOME_OK
+	if p, why := state.ParsePattern(op.Items.Pattern); cancelsAll && why == "" && !p.Literal() {
+		board.GiveUpListsWithin(x, p)
+	}
 	// If the board has waiting jobs, tell the caller that a cancelled job may have left children behind.
 	if r.Outcome == boardpb.Outcome_OUTCOME_OK && x.HasJobWaits() {
 		r.Field = leaseinfo.FieldHasWaits

@@ -56,7 +56,8 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 	case *op.Open:
 		x.QueueOpened(p)
 	default: // the command declares the queue finished
-		endsWait := x.QueueFinished(p)
+		endsPost := board.GiveUpListsWithin(x, p)
+		endsWait := x.QueueFinished(p) || endsPost
 		// applyChanges has listed this change if the queue was open. Otherwise it counts only if it ends the wait of an item.
 		if endsWait && !old.Open {
 			changes = append(changes, "finished")

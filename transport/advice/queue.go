@@ -68,3 +68,13 @@ func HeldBack(w *wirepb.RetryWait) string {
 	}
 	return subject + " until a job succeeds or the ride-out ends in " + Seconds(w.EndsInMs)
 }
+
+// UnfinishedPost returns the row that stands for a post which keeps the queue open, or nil. The board has worded its reason.
+func UnfinishedPost(queue *wirepb.QueueAnswer) *wirepb.RuleRow {
+	for _, row := range queue.GetRules() {
+		if row.GetRule().GetOpen() && row.Rule.Author == "" {
+			return row
+		}
+	}
+	return nil
+}

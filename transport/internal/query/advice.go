@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"raftboard/fsm/board"
@@ -69,6 +70,8 @@ func (a adviser) idle(ctx context.Context) (*wirepb.AdviceAnswer, *boardpb.Resul
 		if out.Queue, refused = queueOf(ctx, a.b, a.actor, &wirepb.QueueQuery{Pattern: a.Pattern}); refused != nil {
 			return nil, refused
 		}
+		// The producer of a stalled list may be waiting for this worker to end, so that it can make room for the rest.
+		out.Queue.Open = out.Queue.Open && (a.b.DeclaredOpen(pattern) != "" || slices.ContainsFunc(a.b.OpenLists(pattern), isRunning))
 		out.Verdict = verdictOn(out.Queue, a.LackingStore)
 	}
 	if out.Verdict == wirepb.Verdict_VERDICT_GO_ON {
@@ -83,6 +86,8 @@ func (a adviser) idle(ctx context.Context) (*wirepb.AdviceAnswer, *boardpb.Resul
 	}
 	return out, nil
 }
+
+func isRunning(list state.OpenList) bool { return !list.HasStalled }
 
 // verdictOn tells a worker with until_empty, and without a running job, whether it is finished.
 func verdictOn(queue *wirepb.QueueAnswer, lackingStore uint64) wirepb.Verdict {

@@ -180,6 +180,11 @@ func (a adviser) whatIsMissing(pattern state.Pattern, queue *wirepb.QueueAnswer)
 	if feeders := advice.Feeders(queue); feeders != "" {
 		notices = append(notices, minorIf(true, a.Notice("feeders", advice.Rarely, hint.New("$pattern is not complete: $feeders", a.Pattern, feeders))))
 	}
+	for _, list := range a.b.OpenLists(pattern) {
+		notices = append(notices, a.Notice("unfinished_post", advice.Rarely, hint.New(
+			"$pattern is not complete: $cause; run the post again, or give up the rest: {queue-finish $queue}",
+			a.Pattern, board.UnfinishedPostText(a.b, list), list.Queue.String())))
+	}
 	return given(append(notices, a.noMatch(pattern, queue.Counts))...)
 }
 

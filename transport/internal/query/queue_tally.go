@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -49,6 +50,8 @@ type itemsVersion struct {
 	level        uint32
 	// unsettledAt is the View's log index while a change of many items is under way, because its steps may show in none of the above.
 	unsettledAt uint64
+	// stalledLists counts the unfinished posts that have stalled. Time alone does that, and makes the items after them stuck.
+	stalledLists int
 }
 
 func itemsVersionOf(view *state.View, name string) itemsVersion {
@@ -56,6 +59,10 @@ func itemsVersionOf(view *state.View, name string) itemsVersion {
 	v := itemsVersion{journal: b.Journal().Of, journalBytes: b.Journal().Bytes, rev: b.Rev(), level: view.Cluster().Level}
 	if b.Unsettled() {
 		v.unsettledAt = view.Applied()
+	}
+	if len(b.Backlogs()) > 0 {
+		everything, _ := state.ParsePattern("**")
+		v.stalledLists = len(slices.DeleteFunc(b.OpenLists(everything), isRunning))
 	}
 	return v
 }

@@ -3,6 +3,7 @@ package query
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
@@ -30,7 +31,18 @@ func ruleRows(b *state.Board, p state.Pattern) (rows []*wirepb.RuleRow) {
 			groups = append(groups, ruleRow(b, b.GroupState(r, name)))
 		}
 	}
-	return append(rows, groups...)
+	return slices.Concat(rows, listRows(b, p), groups)
+}
+
+// listRows shows each unfinished list of items as a rule without an author that keeps its queue open.
+func listRows(b *state.Board, p state.Pattern) (rows []*wirepb.RuleRow) {
+	for _, list := range b.OpenLists(p) {
+		if b.Scope().Overlaps(list.Queue) {
+			reason := board.UnfinishedPostText(b, list) + "; if it was interrupted, run it again, or finish the queue"
+			rows = append(rows, &wirepb.RuleRow{Rule: &boardpb.QueueRule{Pattern: list.Queue.String(), Open: true, Reason: reason}})
+		}
+	}
+	return rows
 }
 
 func ruleRow(b *state.Board, r state.RuleState) *wirepb.RuleRow {

@@ -87,6 +87,9 @@ func KeyOf(args []string) string {
 
 // OpenText explains that a command which would end once the queue is empty still waits, because the queue is open.
 func (con *Console) OpenText(queue *wirepb.QueueAnswer) string {
+	if post := advice.UnfinishedPost(queue); post != nil {
+		return con.Hint("waiting: $cause: {queue-finish $pattern}", post.Rule.Reason, post.Rule.Pattern)
+	}
 	pattern := ""
 	for _, row := range queue.GetRules() {
 		if row.GetRule().GetOpen() {
