@@ -389,6 +389,15 @@ func (w *queueWalk) isOpen(entry string) bool {
 	return false
 }
 
+// listsBefore returns the unfinished lists that an item waits for through an entry. Which lists those are is the board's word.
+func (w *queueWalk) listsBefore(item *postedItem, entry string) []state.OpenList {
+	p, _ := state.ParsePattern(entry)
+	if p.Literal() {
+		return nil
+	}
+	return w.board().AwaitedLists(w.board().Lease(item.key), p)
+}
+
 // unmatched lists the patterns that the board says no item has matched. That must be so today, too.
 func (w *queueWalk) unmatched(item *postedItem) (entries []string) {
 	state.Patterns(item.after, func(entry string, bit uint32) {
@@ -401,12 +410,16 @@ func (w *queueWalk) unmatched(item *postedItem) (entries []string) {
 
 func (w *queueWalk) awaits(item *postedItem) bool {
 	return len(w.unmatched(item)) > 0 || slices.ContainsFunc(item.after, func(entry string) bool {
-		return w.isOpen(entry) || slices.ContainsFunc(w.covered(entry), w.pending)
+		return w.isOpen(entry) || len(w.listsBefore(item, entry)) > 0 || slices.ContainsFunc(w.covered(entry), w.pending)
 	})
 }
 
 func (w *queueWalk) awaitsInVain(item *postedItem) bool {
-	return slices.ContainsFunc(w.unmatched(item), func(entry string) bool { return !w.isOpen(entry) }) ||
+	hasStalledList := func(entry string) bool {
+		return slices.ContainsFunc(w.listsBefore(item, entry), func(list state.OpenList) bool { return list.HasStalled })
+	}
+	isClosed := func(entry string) bool { return !w.isOpen(entry) && len(w.listsBefore(item, entry)) == 0 }
+	return slices.ContainsFunc(item.after, hasStalledList) || slices.ContainsFunc(w.unmatched(item), isClosed) ||
 		slices.ContainsFunc(item.after, func(entry string) bool { return slices.ContainsFunc(w.covered(entry), w.stuck) })
 }
 
