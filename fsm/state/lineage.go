@@ -267,7 +267,9 @@ const notToBeRedone = "-"
 func isWithdrawnOtherwise(l *boardpb.Lease) bool {
 	v := l.GetLineage()
 	hasOutdatedOrigin := v.GetHeldUpBy() != "" && lineage.OutdatedOrigin(l) != "" // that origin may be gone
-	return v.GetWithdrawn() == causeWithdrawn || v.GetWithdrawn() == resultWithdrawn || hasOutdatedOrigin
+	// Withdrawn keeps only one cause, so it does not show an erased result if the input was withdrawn too.
+	hasLostResult := v.GetWithdrawn() == resultWithdrawn || v.GetResultErased()
+	return v.GetWithdrawn() == causeWithdrawn || hasLostResult || hasOutdatedOrigin
 }
 
 // ItemsOf calls each for the items that a source stands for, in the order of their keys, starting at from. user is the item that
