@@ -53,7 +53,9 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("posted_version", r.GetPostedVersion())
 	o.AddSet("needs", needs(r.GetNeeds()))
 	o.AddSet("has_attachments", r.GetHasAttachments())
-	AddMark(&o, r.GetMark())
+	if !marktext.RepeatsInvalidated(r) { // that mark is of another version, so only the warning tells of it
+		AddMark(&o, r.GetMark())
+	}
 	o.AddSet("warning", marktext.WriteWarning(r))
 	addInputNotes(&o, r.GetInputNotes())
 	o.AddSet("depth", r.GetDepth())

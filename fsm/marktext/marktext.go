@@ -124,10 +124,19 @@ func ResultWarnings(item DoneItem) (warnings []string) {
 	return warnings
 }
 
-// CitationWarning tells the writer of a new version that it rests on an invalidated record. It is "" for any other answer.
+// RepeatsInvalidated tells whether a write has added what an invalidated version of its key said. r.Mark is then that version's.
+func RepeatsInvalidated(r *boardpb.Result) bool {
+	return r.GetOutcome() == boardpb.Outcome_OUTCOME_OK && r.GetMark().GetInvalidation() != nil
+}
+
+// CitationWarning tells the writer of a new version that it rests on an invalidated record, or repeats one. It is "" for any
+// other answer.
 func CitationWarning(r *boardpb.Result) string {
 	if r.GetOutcome() != boardpb.Outcome_OUTCOME_OK || r.GetMark() == nil {
 		return ""
+	}
+	if RepeatsInvalidated(r) {
+		return Sentence(r.Mark) + ", and said the same. Yours was added without a mark, so invalidate it too unless you have checked it"
 	}
 	return Sentence(r.Mark) + ", so its readers will be warned: check it, and cite a version that is valid"
 }

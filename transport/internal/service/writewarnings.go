@@ -1,6 +1,8 @@
 package service
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -17,6 +19,7 @@ type doubtfulWrite struct {
 	result        *boardpb.Result
 	ignoresUnique bool     // it asked for a unique append in a namespace that does not check for duplicates
 	citing        []string // the refs of its records that cite others, if the board has invalidated ones
+	mayRepeat     bool     // it is a unique append to a key with invalidated versions, which do not count as duplicates
 }
 
 // writing is a command, or an operation of a transaction.
@@ -51,8 +54,9 @@ func (s *Service) doubtfulWrites(c *boardpb.Command, r *boardpb.Result) (writes 
 		w := doubtfulWrite{result: result, ignoresUnique: unique && space != nil && !space.Unique}
 		if b.Invalidations() > 0 {
 			w.citing = citing
+			w.mayRepeat = unique && hasInvalidatedVersion(b, result.Key)
 		}
-		if w.ignoresUnique || len(w.citing) > 0 {
+		if w.ignoresUnique || w.mayRepeat || len(w.citing) > 0 {
 			writes = append(writes, w)
 		}
 	}
@@ -63,6 +67,25 @@ func (s *Service) doubtfulWrites(c *boardpb.Command, r *boardpb.Result) (writes 
 		}
 	}
 	return writes
+}
+
+func hasInvalidatedVersion(b *state.Board, key string) (found bool) {
+	b.InvalidationsOf(key, func(*boardpb.Invalidation) bool { found = true; return false })
+	return found
+}
+
+// repeatedMark returns the mark of an invalidated earlier version that has the value of a new one, or nil.
+func repeatedMark(b *state.Board, key string, version uint64) (mark *boardpb.Mark) {
+	written := b.EntryAt(key, version)
+	b.InvalidationsOf(key, func(v *boardpb.Invalidation) bool {
+		old := b.EntryByRef(v.Ref)
+		isComparable := written != nil && old != nil && !v.Erased && old.Version < version
+		if isComparable && bytes.Equal(old.Value, written.Value) {
+			mark = &boardpb.Mark{Ref: v.Ref, Invalidation: v}
+		}
+		return mark == nil
+	})
+	return mark
 }
 
 // citingRecords names the records of a stored operation for which the writer has given citations. The answer to a post of items
@@ -103,21 +126,21 @@ func (s *Service) localBoard(name string) *state.Board {
 	return n.View().Board(name)
 }
 
-// withWriteWarnings tells a writer that a new record rests on an invalidated record, directly or through others, or that its
-// namespace has ignored the wish for a unique append. In a transaction, the warning is in the result of the operation.
+// withWriteWarnings tells a writer that a new record rests on an invalidated record, directly or through others, that it
+// repeats one, or that its namespace has ignored the wish for a unique append. In a transaction, the warning is in the result of the operation.
 func (s *Service) withWriteWarnings(ctx context.Context, c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
 	if !s.MayWarnOfWrite(c, r) {
 		return r
 	}
 	r = proto.CloneOf(r) // several waiting calls may share this result
-	var citing []doubtfulWrite
+	var unchecked []doubtfulWrite
 	for _, w := range s.doubtfulWrites(c, r) {
 		w.result.NotUnique = w.ignoresUnique
-		if len(w.citing) > 0 {
-			citing = append(citing, w)
+		if len(w.citing) > 0 || w.mayRepeat {
+			unchecked = append(unchecked, w)
 		}
 	}
-	if len(citing) == 0 {
+	if len(unchecked) == 0 {
 		return r
 	}
 	// If this node does not apply the command in time, the answer goes out without these warnings, because the write has succeeded.
@@ -125,12 +148,15 @@ func (s *Service) withWriteWarnings(ctx context.Context, c *boardpb.Command, r *
 	if b == nil {
 		return r
 	}
-	for _, w := range citing {
+	for _, w := range unchecked {
 		for _, name := range w.citing {
 			if mark := query.MarkOf(b, recordNamed(b, name)); len(mark.GetRestsOn()) > 0 {
 				w.result.Mark = mark // an answer has room for one
 				break
 			}
+		}
+		if w.mayRepeat {
+			w.result.Mark = cmp.Or(repeatedMark(b, w.result.Key, w.result.Version), w.result.Mark)
 		}
 	}
 	return r
