@@ -33,6 +33,11 @@ func (b *Board) List(ctx context.Context, pattern string, limit uint32, after st
 	return b.list(ctx, &wirepb.ListQuery{Pattern: pattern, Limit: limit, After: after}, opts)
 }
 
+// ListUnder is List for a key and all keys below it. A credential that is limited to some of them gets those.
+func (b *Board) ListUnder(ctx context.Context, prefix string, limit uint32, after string, opts ReadOptions) (*wirepb.ListAnswer, Read, error) {
+	return b.list(ctx, &wirepb.ListQuery{Prefix: &prefix, Limit: limit, After: after}, opts)
+}
+
 func (b *Board) list(ctx context.Context, q *wirepb.ListQuery, opts ReadOptions) (*wirepb.ListAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_List{List: q}})
 	return resp.GetList(), at, err

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -71,7 +72,11 @@ func (b *Board) Prompt(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return modeltext.PromptFor(answer.Job, modeltext.FaceOf(ctx), b.name, answer.GetHead().GetSettings()), nil
+	keys, err := b.OwnKeys(ctx, answer)
+	if err != nil {
+		return "", err
+	}
+	return modeltext.PromptFor(answer.Job, keys, modeltext.FaceOf(ctx), b.name, answer.GetHead().GetSettings()), nil
 }
 
 // Observation is what a model is told of a call: never an exception, also when nothing was done.
@@ -214,6 +219,10 @@ const (
 const searchInstead = "\nTo find something without reading all of this, call bb_search."
 
 func bbList(ctx context.Context, box toolbox, in listInput) (*Observation, error) {
+	// The guide shows keys as patterns, so a model writes findings/* for the prefix findings/.
+	if above := strings.TrimRight(in.Prefix, "*"); above == "" || strings.HasSuffix(above, "/") {
+		in.Prefix = above
+	}
 	text, err := modeltext.Fit(cmp.Or(in.Limit, listedKeys), 1, func(limit int) (string, error) {
 		answer, _, err := box.b.list(ctx, &wirepb.ListQuery{Prefix: &in.Prefix, After: in.After, Limit: uint32(limit),
 			Text: true, Nonce: randomHex(8)}, box.reading())
@@ -261,7 +270,7 @@ func readContent(ctx context.Context, box toolbox, in readInput) (*Observation, 
 	text, err := modeltext.Fit(min(cmp.Or(in.LimitBytes, readBytes), modeltext.MaxAnswer), 1, func(limit int) (_ string, err error) {
 		answer, shown, err = box.b.Content(ctx, &wirepb.ContentQuery{Key: in.Key, FromLine: in.FromLine, ToLine: in.ToLine,
 			FromByte: in.FromByte, ToByte: in.ToByte, LimitBytes: uint32(limit), Nonce: randomHex(8), Itemized: true}, box.reading())
-		page := answer.GetText()
+		page := answer.GetText() + reasonsOfPage(answer)
 		if answer.GetExists() && answer.From == 0 && plainKey {
 			page += aboutItem()
 		}
@@ -279,6 +288,15 @@ func readContent(ctx context.Context, box toolbox, in readInput) (*Observation, 
 		seen.Ref = fmt.Sprintf("%s@%d", key, answer.GetVersion())
 	}
 	return seen, nil
+}
+
+// reasonsOfPage says why the versions that a page shows were invalidated.
+func reasonsOfPage(page *wirepb.ContentAnswer) string {
+	isOnOtherPage := func(m *boardpb.Mark) bool {
+		version, _ := strconv.ParseUint(m.Ref[strings.LastIndexByte(m.Ref, '@')+1:], 10, 64)
+		return page.LastVersion > 0 && (version < page.FirstVersion || version > page.LastVersion)
+	}
+	return modeltext.Reasons(slices.DeleteFunc(slices.Clone(page.GetMarks()), isOnOtherPage)...)
 }
 
 // itemRecord is what the board knew of an item at a rev.
@@ -386,7 +404,7 @@ func (t toolbox) written(ctx context.Context, r *boardpb.Result, summary string,
 		return &Observation{Outcome: "ok", Text: "nothing was added: an equal item is there, " + r.DuplicateOf, Ref: r.DuplicateOf, Version: r.Version}, nil
 	case r.GetOutcome() == boardpb.Outcome_OUTCOME_OK:
 		if warning := marktext.CitationWarning(r); warning != "" {
-			summary += "\nWarning: " + warning
+			summary += "\nWarning: " + warning + modeltext.Reasons(r.Mark)
 		}
 		return &Observation{Outcome: "ok", Text: ref + " — " + summary, Ref: ref, Version: r.Version}, nil
 	}

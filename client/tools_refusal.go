@@ -7,6 +7,7 @@ import (
 
 	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/nextstep"
 )
 
 // ErrNeedsLoop tells the program that hosts a model that it ran a file tool without a loop. No retry by the model can succeed.
@@ -21,6 +22,9 @@ func (b *Board) ToolRefusal(ctx context.Context, tool string, r *boardpb.Result)
 		if answer, _, err := b.Describe(ctx, ReadOptions{}); err == nil {
 			call.Namespaces = answer.GetHead().GetSettings().GetNamespaces()
 		}
+	}
+	if nextstep.RefusesKeys(r) {
+		call.Keys, _ = b.OwnKeys(ctx, nil) // the same holds if this fails
 	}
 	return observeRefusal(call, r)
 }

@@ -19,19 +19,22 @@ const itemIntro = "Board %s. You were started for one work item, %s: bb_claim sh
 	"`bb_claim {}` gives its input, the results that it needs, and any note and earlier result. The lease is renewed for you."
 
 // ItemInstructions replaces Prompt for an agent that a worker started for one item. Some hosts show only its first line.
-func ItemInstructions(board, name, key, lease string, settings *boardpb.BoardSettings) string {
+// keys are the patterns to which its credential is limited.
+func ItemInstructions(board, name, key, lease string, settings *boardpb.BoardSettings, keys ...string) string {
 	if name != "" {
 		name = " You are " + name + "."
 	}
-	text := fmt.Sprintf(itemIntro, board, key, lease) + name + "\n" +
-		ShareRules + "\n" + ItemRules + "\n" +
-		"Others work beside you: lock files with bb_lock before you edit them. To ask an agent, or \"human\", use bb_send.\n" +
-		fenceRule
+	b := layoutFor(settings, keys)
+	others := "Others work beside you: lock files with bb_lock before you edit them. To ask an agent, or \"human\", use bb_send.\n"
+	if b.isLimited() {
+		others = limitRule(keys)
+	}
+	text := fmt.Sprintf(itemIntro, board, key, lease) + name + "\n" + ShareRules + "\n" + ItemRules + "\n" + others + fenceRule
 	switch {
 	case settings == nil:
 		text += "bb_guide lists the board's keys and its plan.\n"
-	case layout{settings}.has(boardpb.Surface_SURFACE_KV):
-		text += keyTable(settings.GetNamespaces(), MaxPrompt-len(text), "; bb_list shows the keys in use")
+	case b.has(boardpb.Surface_SURFACE_KV):
+		text += keyTable(b.settings.GetNamespaces(), MaxPrompt-len(text), "; bb_list shows the keys in use")
 	}
 	return text
 }

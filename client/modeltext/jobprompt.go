@@ -2,15 +2,15 @@ package modeltext
 
 import (
 	"fmt"
-	"strings"
 
 	boardpb "raftboard/fsm/pb"
 )
 
-// PromptFor is Prompt for a caller that may have the credential of a job, in which case job is not nil.
-func PromptFor(job *boardpb.JobRights, face Face, board string, settings *boardpb.BoardSettings) string {
+// PromptFor is Prompt for a caller that may have the credential of a job, in which case job is not nil. keys are the patterns
+// to which any other credential is limited.
+func PromptFor(job *boardpb.JobRights, keys []string, face Face, board string, settings *boardpb.BoardSettings, offered ...string) string {
 	if job == nil {
-		return Prompt(face, board, settings)
+		return layoutFor(settings, keys).prompt(face, board, offered)
 	}
 	text := fmt.Sprintf("Board %s. You work on the item %s.\n", board, job.Key) + reachRule(job)
 	switch face {
@@ -35,17 +35,8 @@ func JobInstructions(job *boardpb.JobRights, lease string, settings *boardpb.Boa
 
 const delegateRule = "To hand out a part of the work, call bb_post, and bb_claims to wait for it.\n"
 
-// reachRule names as many of a job's patterns as leave room for the rest of a prompt.
 func reachRule(job *boardpb.JobRights) string {
-	const room = 320
-	named := job.Keys
-	for len(named) > 1 && len(strings.Join(named, ", ")) > room {
-		named = named[:len(named)-1]
-	}
-	if more := len(job.Keys) - len(named); more > 0 {
-		return fmt.Sprintf("You can read and write only %s and %d more patterns.\n", strings.Join(named, ", "), more)
-	}
-	return "You can read and write only " + strings.Join(named, ", ") + ".\n"
+	return "You can read and write only " + somePatterns(job.Keys) + ".\n"
 }
 
 func withKeyTable(text string, settings *boardpb.BoardSettings, rest string) string {

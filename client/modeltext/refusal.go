@@ -15,6 +15,7 @@ type Call struct {
 	Face        Face
 	WithoutLoop bool                 // it was refused because the host gave it no loop (a session on the board)
 	Namespaces  []*boardpb.Namespace // to list in the answer; optional
+	Keys        []string             // the patterns to which the caller's credential is limited; optional
 }
 
 // Outcome is the name of a result's code or outcome, as a model sees it.
@@ -49,6 +50,7 @@ func Refusal(call Call, r *boardpb.Result) string {
 	if len(call.Namespaces) > 0 {
 		details += keyTable(call.Namespaces, MaxPrompt, "")
 	}
+	details += limitRule(call.Keys)
 	if details == "" {
 		text += " "
 	} else {

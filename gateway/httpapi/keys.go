@@ -169,7 +169,7 @@ func listKeys(q *request, in *listKeysInput) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := in.read(q, patterns)
+	page, err := in.readReached(q, patterns)
 	if errors.Is(err, client.ErrCompacted) && in.Cursor != "" {
 		resultOf(err).Hint = "begin again, or go on at the newest revision with after=" + in.After
 	}
@@ -193,12 +193,12 @@ type keyPage struct {
 
 // read reads one page. The board lists values only by pattern, so a prefix takes two reads at one
 // revision: one of the key itself, and one of the keys below it. Usually only one of the two lies in a
-// namespace, so ErrUndeclaredNamespace from just one read is not a failure.
+// namespace, so ErrUndeclaredNamespace from just one read is not a failure. Nor is a token's lack of the key itself.
 func (in *listKeysInput) read(q *request, patterns []string) (keyPage, error) {
 	opts := q.pastOptions(in.readingPast)
 	limit := min(cmp.Or(in.Limit, defaultPageSize), maxPageSize)
 	first, firstErr := readKeys(q, patterns[0], in.After, limit, in.Values, opts)
-	failed := firstErr != nil && !errors.Is(firstErr, client.ErrUndeclaredNamespace)
+	failed := firstErr != nil && !errors.Is(firstErr, client.ErrUndeclaredNamespace) && !errors.Is(firstErr, client.ErrForbidden)
 	if len(patterns) == 1 || first.next != "" || failed {
 		return first, firstErr
 	}
@@ -215,6 +215,20 @@ func (in *listKeysInput) read(q *request, patterns []string) (keyPage, error) {
 	}
 	below.rows = append(first.rows, below.rows...)
 	return below, err
+}
+
+// readReached is read for a token that may reach only some of the keys of a prefix. The board can list those, but without values.
+func (in *listKeysInput) readReached(q *request, patterns []string) (keyPage, error) {
+	page, err := in.read(q, patterns)
+	if !errors.Is(err, client.ErrForbidden) || in.Prefix == "" || in.Values {
+		return page, err
+	}
+	after := in.After
+	if key, onlyBelow := strings.CutSuffix(in.Prefix, "/"); onlyBelow {
+		after = max(after, key)
+	}
+	got, read, err := q.board.ListUnder(q.ctx, in.Prefix, min(cmp.Or(in.Limit, defaultPageSize), maxPageSize), after, q.pastOptions(in.readingPast))
+	return keyPage{read.Rev, jsonform.Each(got.GetItems(), jsonform.ListItem), got.GetNext()}, err
 }
 
 func readKeys(q *request, pattern, after string, limit uint32, values bool, opts client.ReadOptions) (keyPage, error) {

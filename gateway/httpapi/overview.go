@@ -97,9 +97,13 @@ type getPromptInput struct {
 
 func getPrompt(q *request, in *getPromptInput) (jsonform.Object, error) {
 	face, faceErr := modeltext.ParseFace(cmp.Or(in.Face, "tools"))
-	settings, err := q.settings(in.reading)
+	about, _, err := q.board.Describe(q.ctx, q.readOptions(in.reading))
 	if err = cmp.Or(faceErr, err); err != nil {
 		return nil, err
 	}
-	return jsonform.Prompt(q.board.Name(), modeltext.PromptFor(q.caller.Actor.Job, face, q.board.Name(), settings)), nil
+	keys, err := q.board.OwnKeys(q.ctx, about)
+	if err != nil {
+		return nil, err
+	}
+	return jsonform.Prompt(q.board.Name(), modeltext.PromptFor(q.caller.Actor.Job, keys, face, q.board.Name(), about.GetHead().GetSettings())), nil
 }

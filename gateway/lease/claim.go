@@ -38,6 +38,9 @@ type Request struct {
 
 	RetriesAlone bool // in a batch, an item past its first attempt is granted without any others
 	WaitsOnce    bool // a wait that an earlier try has cancelled is not begun again, so a late copy of the request claims nothing
+
+	// OnGrant, if set, gets the board's answer for each granted key before its input is read, so that other reads can overlap that one.
+	OnGrant func(*boardpb.Result)
 }
 
 func (r Request) check() error {

@@ -52,6 +52,9 @@ func (c *claim) accept(ctx context.Context, res *boardpb.Result) (grants []Grant
 		}
 	}
 	for _, one := range perKey(res) {
+		if c.OnGrant != nil {
+			c.OnGrant(one)
+		}
 		input, err := c.board.InputOf(inprocess.Patient(ctx), one)
 		gone := errors.Is(err, client.ErrCompacted)
 		if err != nil && !gone {

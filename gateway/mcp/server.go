@@ -15,6 +15,7 @@ import (
 	"raftboard/client/tooldef"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/toolset"
+	"raftboard/internal/concurrent"
 )
 
 // describeWithin limits the read of a board's settings. A host (an MCP client) wants the tools listed within ten seconds, and a dead
@@ -84,25 +85,56 @@ func (s *session) call(ctx context.Context, tool toolset.Tool, input []byte) *cl
 	return seen
 }
 
-// settings returns nil if the board cannot be read. The agent then gets every tool and general
-// instructions, and its first call says what is wrong.
-func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
+// describing returns the context for reads that must not keep a host waiting.
+func (s *session) describing(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithTimeout(ctx, 2*describeWithin)
-	defer cancel()
-	defer time.AfterFunc(describeWithin, func() {
+	timer := time.AfterFunc(describeWithin, func() {
 		if !s.reached.Load() {
 			cancel()
 		}
-	}).Stop()
+	})
+	return ctx, func() { timer.Stop(); cancel() }
+}
+
+// settings returns nil if the board cannot be read. The agent then gets every tool and general
+// instructions, and its first call says what is wrong.
+func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
+	ctx, stop := s.describing(ctx)
+	defer stop()
 	answer, _, _ := s.agent.Client.BoardOf(s.agent.Board, "").Describe(ctx, client.ReadOptions{})
 	return answer.GetHead().GetSettings()
 }
 
 func (s *session) instructions(ctx context.Context, set toolset.Set) string {
-	if a := s.caller(ctx); a.Item != nil {
+	a := s.caller(ctx)
+	if a.Item != nil {
 		return set.Guide(a, nil) // bb_guide adds the board's keys
 	}
-	return modeltext.Instructions(s.agent.Board, s.agent.Principal, s.settings(ctx))
+	ctx, stop := s.describing(ctx)
+	defer stop()
+	name := func() string { return a.Principal }
+	if a.Principal == "" { // only the cluster knows the name of a bridge's token
+		name = concurrent.Start(func() string { return nameOfToken(ctx, a.Client) })
+	}
+	settings, keys, _ := a.Reach(ctx) // a failure gives general instructions, as in settings
+	return modeltext.Instructions(a.Board, name(), settings, keys...)
+}
+
+// nameOfToken is "" if the client has no credential, or if the cluster does not answer.
+func nameOfToken(ctx context.Context, c *client.Client) string {
+	you, _ := c.Cluster().WhoAmI(ctx)
+	if you.GetCredential() == "" {
+		return ""
+	}
+	return you.Principal
+}
+
+func (s *session) guide(ctx context.Context, set toolset.Set) string {
+	a := s.caller(ctx)
+	ctx, stop := s.describing(ctx)
+	defer stop()
+	settings, keys, _ := a.Reach(ctx) // a failure gives a general guide, as in settings
+	return set.Guide(a, settings, keys...)
 }
 
 func newServer(version string, set toolset.Set) *sdk.Server {
@@ -128,8 +160,7 @@ func newServer(version string, set toolset.Set) *sdk.Server {
 	// Some hosts ignore a server's instructions, so we offer them as a prompt too.
 	server.AddPrompt(&sdk.Prompt{Name: "instructions", Description: "How to work on this board"},
 		func(ctx context.Context, _ *sdk.GetPromptRequest) (*sdk.GetPromptResult, error) {
-			s := sessionOf(ctx)
-			guide := set.Guide(s.caller(ctx), s.settings(ctx))
+			guide := sessionOf(ctx).guide(ctx, set)
 			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: guide}}}}, nil
 		})
 	server.AddReceivingMiddleware(fitToBoard(set), serveHook(answerHook))

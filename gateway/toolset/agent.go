@@ -93,6 +93,16 @@ func (a *Agent) settings(ctx context.Context) (*boardpb.BoardSettings, error) {
 	return answer.GetHead().GetSettings(), err
 }
 
+// Reach returns the board's settings, and the patterns to which the agent's credential is limited, if it is.
+func (a *Agent) Reach(ctx context.Context) (settings *boardpb.BoardSettings, keys []string, err error) {
+	b := a.board()
+	about, _, err := b.Describe(ctx, client.ReadOptions{})
+	if err == nil {
+		keys, err = b.OwnKeys(ctx, about)
+	}
+	return about.GetHead().GetSettings(), keys, err
+}
+
 // inLoop calls use with the agent's loop.
 func (a *Agent) inLoop(ctx context.Context, use func(*client.Loop) error) error {
 	return a.Loops.With(ctx, a.Caller, func(loop *client.Loop) error {

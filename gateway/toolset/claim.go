@@ -52,11 +52,14 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 			return nil, err
 		}
 	}
+	faults := earlierFaults{}
+	defer faults.wait()
+	req.OnGrant = func(grant *boardpb.Result) { faults.start(ctx, a.board(), grant) }
 	grants, res, err := a.take(ctx, req)
 	if _, err := accepted(res, err); err != nil {
 		return nil, err
 	}
-	return describeGrants(ctx, a, grants)
+	return describeGrants(ctx, a, grants, faults)
 }
 
 // take claims for the agent. An agent with a keeper first asks without waiting, because a grant to
@@ -72,7 +75,7 @@ func (a *Agent) take(ctx context.Context, req lease.Request) ([]lease.Grant, *bo
 	return a.Loops.Claim(ctx, a.Caller, req)
 }
 
-func describeGrants(ctx context.Context, a *Agent, grants []lease.Grant) (*client.Observation, error) {
+func describeGrants(ctx context.Context, a *Agent, grants []lease.Grant, faults earlierFaults) (*client.Observation, error) {
 	heads, files := make([]string, len(grants)), make([]string, len(grants))
 	next := "To save partial work, and when you are done, call bb_finish with the lease."
 	for i, g := range grants {
@@ -101,7 +104,11 @@ func describeGrants(ctx context.Context, a *Agent, grants []lease.Grant) (*clien
 			if details := describeGrant(g, room); len(details) > 0 {
 				out.add("%s", modeltext.FenceItem(g.Input, details.String()))
 			}
-			out[len(out)-1] += inputWarnings(g, room) + files[i]
+			fault := faults.of(g.Handle.Key)
+			if len(fault) > room {
+				fault = "\nWarning: its earlier result has problems, which bb_claim with this key alone lists."
+			}
+			out[len(out)-1] += inputWarnings(g, room) + fault + files[i]
 		}
 		return out.String() + "\n" + next, nil
 	}))

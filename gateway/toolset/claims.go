@@ -70,7 +70,8 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	reads := []func() error{func() (err error) {
 		queue, _, err = b.QueueWithSums(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{})
 		if in.Pattern == "" && limitedToKeys(err) {
-			return badInput("you cannot read all of this board, so pattern must name the items that you work on")
+			keys, _ := b.OwnKeys(ctx, nil) // without them, the advice still holds
+			return badInput("you cannot read all of this board, so pattern must name the items that you work on, within your keys %s", strings.Join(keys, ", "))
 		}
 		return err
 	}}
@@ -117,10 +118,7 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 // pattern would help. A credential for other boards is refused with the same code and field, so we rule that case out.
 func limitedToKeys(err error) bool {
 	e, is := errors.AsType[*client.Error](err)
-	if !is || e.Result.Code != boardpb.Code_CODE_FORBIDDEN {
-		return false
-	}
-	return e.Result.Field == "scope" && !nextstep.RefusesBoard(e.Result)
+	return is && nextstep.RefusesKeys(e.Result)
 }
 
 // What a model can do about results that no longer stand.

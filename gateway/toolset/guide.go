@@ -26,26 +26,27 @@ func (s Set) WithGuide(settings *boardpb.BoardSettings) []Tool {
 }
 
 // Guide tells an agent how to work on its board with the tools of the set. With nil settings it describes no keys.
-func (s Set) Guide(a *Agent, settings *boardpb.BoardSettings) string {
+// keys are those of Agent.Reach.
+func (s Set) Guide(a *Agent, settings *boardpb.BoardSettings, keys ...string) string {
 	if a.Job != nil {
 		return modeltext.JobInstructions(a.Job, a.Item.String(), settings)
 	}
 	if a.Item != nil {
-		return modeltext.ItemInstructions(a.Board, a.Principal, a.Item.Key, a.Item.String(), settings)
+		return modeltext.ItemInstructions(a.Board, a.Principal, a.Item.Key, a.Item.String(), settings, keys...)
 	}
 	var names []string
 	for _, t := range s.Tools() {
 		names = append(names, t.Name)
 	}
-	return modeltext.Prompt(modeltext.MCP, a.Board, settings, names...)
+	return modeltext.PromptFor(a.Job, keys, modeltext.MCP, a.Board, settings, names...)
 }
 
 func (s Set) showGuide(ctx context.Context, a *Agent, _ struct{}) (*client.Observation, error) {
-	settings, err := a.settings(ctx)
+	settings, keys, err := a.Reach(ctx)
 	if err != nil {
 		return nil, err
 	}
-	guide := s.Guide(a, settings)
+	guide := s.Guide(a, settings, keys...)
 	if slices.Contains(settings.GetWithout(), boardpb.Surface_SURFACE_KV) {
 		return ok("%s", strings.TrimSpace(guide))
 	}

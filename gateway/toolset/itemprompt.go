@@ -26,7 +26,8 @@ func ItemPrompt(ctx context.Context, b *client.Board, g lease.Grant, instruction
 	if instruction != "" {
 		out.add("Your user's instruction for each item of this queue:\n%s\n", instruction)
 	}
-	return slices.Concat(out, lines{quotedGrant(g, max(len(g.Input), pageBytes))}, neededResults(ctx, b, g.Result.Needs),
+	return slices.Concat(out, lines{quotedGrant(g, max(len(g.Input), pageBytes)) + earlierFault(ctx, b, g.Result.Retried)},
+		neededResults(ctx, b, g.Result.Needs),
 		lines{modeltext.ShareRules, modeltext.ItemRules,
 			"bb_finish is a tool of the MCP server raftboard. If you have no such tool, say so and stop.\n"}).String()
 }
@@ -50,7 +51,7 @@ func inputWarnings(g lease.Grant, room int) string {
 	}
 	text = "\nWarning: " + text + "."
 	if len(g.Result.InputNotes.Marks) > 0 {
-		text += " Do not take an invalidated record for true; bb_read with its ref and trace gives the reason."
+		text += " Do not take an invalidated record for true; bb_read with its ref gives the reason."
 	}
 	return text
 }

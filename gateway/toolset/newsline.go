@@ -28,12 +28,16 @@ func wordNews(answer *wirepb.NewsAnswer, losses []loss, named int) string {
 		sentences.add("You have %s from %s: call bb_inbox.", counted(uint64(n), "unread message"), strings.Join(answer.Senders, ", "))
 	}
 	var wrong, back, plan []string
+	read := "its ref"
 	for _, source := range answer.GetInvalidated() {
+		if strings.HasPrefix(source.Ref, "msg:") { // only the trace of a message has the reason
+			read = "its ref and trace"
+		}
 		wrong = append(wrong, fmt.Sprintf("%s by %s (used in %s)", source.Ref, source.By, source.UsedIn))
 	}
 	if len(wrong) > 0 {
-		sentences.add("A source of your work was invalidated: %s. To read why, call bb_read with its ref and trace; then check that work.",
-			someOf(wrong, named, uint64(answer.MoreInvalidated)))
+		sentences.add("A source of your work was invalidated: %s. To read why, call bb_read with %s; then check that work.",
+			someOf(wrong, named, uint64(answer.MoreInvalidated)), read)
 	}
 	for _, item := range answer.GetSentBack() {
 		back = append(back, item.Key+" by "+item.By)

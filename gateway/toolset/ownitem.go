@@ -61,7 +61,7 @@ func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation,
 		omitted = fmt.Sprintf("It needed %d more items; bb_claims with status done lists their results.\n", n)
 	}
 	return ok("claimed %s (generation %d, attempt %d, renewed for you; it is your only item)\nlease: %s\n%s\n%s%s",
-		h.Key, h.Generation, g.Attempt, h, quotedGrant(g, pageBytes)+files(), omitted, modeltext.ItemRules)
+		h.Key, h.Generation, g.Attempt, h, quotedGrant(g, pageBytes)+earlierFault(ctx, a.board(), record.Retried)+files(), omitted, modeltext.ItemRules)
 }
 
 // grantOf rebuilds, from reads alone, the grant with which the worker claimed the agent's item. It lists at most a page

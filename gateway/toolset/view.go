@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"raftboard/client"
+	"raftboard/client/keynames"
 	"raftboard/client/modeltext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
@@ -47,14 +48,15 @@ func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, err
 		advice = "call bb_search"
 	}
 	if len(in.Patterns) == 0 && a.Job == nil { // the board gives a job all its keys
-		settings, err := a.settings(ctx)
+		settings, keys, err := a.Reach(ctx)
 		if err != nil {
 			return nil, err
 		}
 		for _, ns := range settings.GetNamespaces() {
-			q.Subscribe = append(q.Subscribe, ns.Pattern)
+			reached := keynames.Within(ns.Pattern, keys)
+			q.Subscribe = append(q.Subscribe, reached...)
 			if len(in.Pin) == 0 && (ns.Mode == boardpb.Mode_MODE_SINGLE || ns.Mode == boardpb.Mode_MODE_ONCE) {
-				q.Pinned = append(q.Pinned, ns.Pattern)
+				q.Pinned = append(q.Pinned, reached...)
 			}
 		}
 	}
@@ -65,6 +67,9 @@ func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, err
 	text, err := modeltext.Fit(mostTokens, leastTokens, func(tokens int) (string, error) {
 		q.LimitTokens = uint32(tokens)
 		answer, read, err := b.View(ctx, q, opts)
+		if limitedToKeys(err) && narrowToOwnKeys(ctx, b, q) {
+			answer, read, err = b.View(ctx, q, opts)
+		}
 		rev = read.Rev
 		if answer.GetText() == "" {
 			return "", err
@@ -87,4 +92,22 @@ func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, err
 		return ok("Others have written nothing here as of rev %d. A view leaves out what was written under your name; to see every key, call bb_list.", rev)
 	}
 	return ok("%s", text)
+}
+
+// narrowToOwnKeys cuts the patterns of a view down to what the caller's credential reaches, and tells whether it could. A pattern
+// with none of those keys stays, so that the board refuses it.
+func narrowToOwnKeys(ctx context.Context, b *client.Board, q *wirepb.ViewQuery) bool {
+	keys, err := b.OwnKeys(ctx, nil)
+	narrow := func(patterns []string) (reached []string) {
+		for _, pattern := range patterns {
+			parts := keynames.Within(pattern, keys)
+			if len(parts) == 0 {
+				parts = []string{pattern}
+			}
+			reached = append(reached, parts...)
+		}
+		return reached
+	}
+	q.Subscribe, q.Pinned = narrow(q.Subscribe), narrow(q.Pinned)
+	return err == nil
 }

@@ -70,6 +70,8 @@ func ofBoard(r refusal) bool {
 	return r.Key == "" && RefusesBoard(r.Result)
 }
 
+func beyondKeys(r refusal) bool { return RefusesKeys(r.Result) }
+
 func inTxn(r refusal) bool { return r.FailedGuard != nil || r.FailedOp != nil }
 
 func heldByCaller(r refusal) bool { return r.Caller != "" && r.Holder == r.Caller }

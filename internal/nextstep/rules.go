@@ -294,6 +294,8 @@ var rules = []rule{
 	{after: "forbidden", when: field("loop"), step: "open_loop", shell: "leave --loop out, or unset RAFTBOARD_LOOP; {loop-open} opens one of your own"},
 	{after: "forbidden", when: field("orchestrator", "supervisor", "digester"), step: "leave_it",
 		shell: "ask somebody who has the role; an operator gives it with {token-create --role $field}"},
+	{after: "forbidden", when: beyondKeys, step: "leave_it", tool: "Trying again cannot help. To see the keys that you can use, call {bb_list} without a prefix"},
+	{after: "forbidden", when: field("scope"), step: "leave_it", tool: askUser},
 	{after: "forbidden", step: "leave_it", tool: "Trying again cannot help. Leave it to somebody who may; to find other work, " + look},
 	{after: "loop_ended", step: "open_loop",
 		shell: "unset RAFTBOARD_LOOP, leave --loop out, and repeat the command; to go on working: {loop-open}, and claim again",

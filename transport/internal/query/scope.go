@@ -19,7 +19,7 @@ func MayRead(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest
 		return refused
 	}
 	want := readReach(request)
-	if listsPartOfJob(view, actor, request.GetList()) {
+	if listsOwnPart(view, actor, request.GetList()) {
 		want.Keys = nil
 	}
 	// The status of a loop (a client's session) shows the keys that it holds. So the loop of another caller needs the whole board.
@@ -28,6 +28,24 @@ func MayRead(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest
 		want.Whole = loop != nil && loop.Principal != state.Principal(actor)
 	}
 	return board.Admit(view.Cluster(), actor, want)
+}
+
+// listsOwnPart tells whether a list has some of the caller's keys, and may show just those, so that a model need not know them.
+// That holds for a list by prefix, and for any list of a job. Other callers rely on a pattern's list to be complete.
+func listsOwnPart(view *state.View, actor *boardpb.Actor, q *wirepb.ListQuery) bool {
+	if q == nil || q.Prefix == nil && actor.GetJob() == nil {
+		return false
+	}
+	scope, text := state.ScopeOf(view.Cluster(), actor), q.Pattern
+	if q.Prefix != nil {
+		key := strings.TrimSuffix(*q.Prefix, "/")
+		if key != "" && scope.Reaches(key) {
+			return true
+		}
+		text = strings.TrimPrefix(key+"/**", "/")
+	}
+	wanted, why := state.ParsePattern(cmp.Or(text, "**"))
+	return why == "" && scope.Overlaps(wanted)
 }
 
 // readReach is what a credential must reach for a query. A query that shows more than the keys which it names needs the whole

@@ -1,9 +1,7 @@
 package query
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -49,23 +47,6 @@ func confineJob(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequ
 		return board.NotOfJob(job)
 	}
 	return nil
-}
-
-// listsPartOfJob tells whether a job asks for a list that has some of its keys. It gets those, so that a model need not know them.
-func listsPartOfJob(view *state.View, actor *boardpb.Actor, q *wirepb.ListQuery) bool {
-	if q == nil || actor.GetJob() == nil {
-		return false
-	}
-	scope, text := state.ScopeOf(view.Cluster(), actor), q.Pattern
-	if q.Prefix != nil {
-		key := strings.TrimSuffix(*q.Prefix, "/")
-		if key != "" && scope.Reaches(key) {
-			return true
-		}
-		text = strings.TrimPrefix(key+"/**", "/")
-	}
-	wanted, why := state.ParsePattern(cmp.Or(text, "**"))
-	return why == "" && scope.Overlaps(wanted)
 }
 
 func attemptOfJob(job *boardpb.JobRights) *boardpb.AttemptRef {

@@ -27,9 +27,15 @@ func (a *app) agentPromptCommand() *cobra.Command {
 			if err != nil {
 				return exitcode.Usagef("--for tools", "%v", err)
 			}
-			return a.printPrompt(ctx, func(board string, about *wirepb.DescribeAnswer) string {
-				return modeltext.PromptFor(about.Job, face, board, about.GetHead().GetSettings())
-			})
+			about, err := a.remote.Describe(ctx)
+			if err != nil {
+				return err
+			}
+			keys, err := a.remote.Conn.Board(a.g.Board).OwnKeys(ctx, about)
+			if err != nil {
+				return err
+			}
+			return a.printText(modeltext.PromptFor(about.Job, keys, face, a.g.Board, about.GetHead().GetSettings()))
 		}})
 	c.Flags().StringVar(&name, "for", "cli", "describe the calls of this interface: cli, tools (from schema --tools) or mcp")
 	return c
@@ -50,6 +56,9 @@ func (a *app) printPrompt(ctx context.Context, text func(board string, about *wi
 	if err != nil {
 		return err
 	}
-	out := text(a.g.Board, answer)
+	return a.printText(text(a.g.Board, answer))
+}
+
+func (a *app) printText(out string) error {
 	return a.console.Out.Print(render.View{Text: out, Object: render.From(jsonform.Prompt(a.g.Board, out))})
 }
