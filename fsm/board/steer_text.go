@@ -22,7 +22,7 @@ const (
 	FieldRuleVersion = "rule_version"
 	// FieldItem is the case of not_found in which no item was posted under the key.
 	FieldItem = "item"
-	// FieldIsQuestion is the case of wrong_state in which an edit would change what a job has asked.
+	// FieldIsQuestion is the case of bad_request in which an edit would change what a job has asked.
 	FieldIsQuestion = "is_question"
 )
 
@@ -42,9 +42,9 @@ func explainSteering(r *boardpb.Result) (message, hint string) {
 		return r.Key + " is cancelled, which does not allow this", "put it back into the queue first: {retry-cancelled $key}"
 	case r.Code == boardpb.Code_CODE_WRONG_STATE && r.Field == FieldEtag:
 		return r.Key + " has changed since it was listed", "see how it stands now: {why $key}"
-	case r.Code == boardpb.Code_CODE_WRONG_STATE && r.Field == FieldIsQuestion:
+	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == FieldIsQuestion:
 		return r.Key + " is a question of a job, which would take the answer for one to its own words",
-			"leave it out, or edit the input of that job so that it asks anew; {why $key} names the job"
+			"leave it out, or edit the input of that job so that it asks anew; {why $key} shows the job"
 	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == FieldItem:
 		return r.Key + " is not an item on this board", "check its key: {list} shows what is there"
 	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == fieldAfter:

@@ -76,7 +76,7 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	x, op := e.x, e.op
 	// The job would take the answer for one to the question that it has asked.
 	if l.Question && e.setsValue() && !questionsMayBeEdited(x) {
-		return true, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldIsQuestion}
+		return true, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Key: l.Key, Field: board.FieldIsQuestion}
 	}
 	if r := e.checkWaits(l); r != nil {
 		return true, r
