@@ -274,6 +274,7 @@ export class Attempt {
     if (this.lease.loss) throw this.lease.loss; // What a stopped job returns is no result.
     if (this.#interruption instanceof Permanent) throw this.#interruption; // The job has caught the error for a mistake.
     this.waits.checkReturn();
+    this.lease.throwIfStopWasHeard();
     const unawaited = this.#pending.leftBehind();
     if (unawaited) this.#steps.complain(unawaited);
     const lostGetters = describeLostGetters(result, "result");
@@ -486,15 +487,18 @@ export class Attempt {
       resultOf: async (needed) => {
         const ref = needs.find((need: Answer) => need.key === needed)?.result_ref;
         if (!ref) throw failure("not_found", `${key} has no prerequisite ${needed} with a result`, "look at job.needs");
-        return (await session.send("GET", `keys/${ref}`, { signal: job.signal, persists: () => !this.lease.loss })).value;
+        const call = { signal: job.signal, persists: () => !this.lease.loss };
+        return (await session.send("GET", `keys/${ref}`, call).catch((error) => this.lease.passOn(error))).value;
       },
     };
     const whole = withLazyMembers(members, this);
-    const onHandle = () => {
+    const onRead = (name: string | symbol) => {
+      if (name === "signal") this.lease.handOutSignal();
+      if (name !== "lease" && name !== "grant") return;
       this.#hasHandedOn = true;
       this.#steps.mustRead = true; // With the lease, other code can store steps too.
     };
-    return guidedJob(whole, (message) => this.#steps.complain(message), onHandle);
+    return guidedJob(whole, (message) => this.#steps.complain(message), onRead);
   }
 
   /**

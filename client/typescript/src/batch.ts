@@ -13,6 +13,9 @@ export type BatchFunction = (jobs: Job<never>[]) => unknown;
 
 type Member = { attempt: Attempt; job: Job<never>; resolve: (result: unknown) => void; reject: (error: unknown) => void };
 
+/** Reading job.signal would count as a use of it by the job. */
+const signalOf = ({ attempt }: Member): AbortSignal => attempt.lease.job.signal;
+
 export class Batch {
   readonly #stop = new AbortController();
   /** Aborts once all jobs have been stopped. It is for the calls that belong to no single job. */
@@ -46,8 +49,8 @@ export class Batch {
     if (!wasLast) return;
     // A job may have been stopped while it waited for the files of the others.
     const members = this.#members.filter(Boolean);
-    for (const { job, reject } of members) if (job.signal.aborted) reject(job.signal.reason);
-    void this.#run(members.filter(({ job }) => !job.signal.aborted));
+    for (const member of members) if (signalOf(member).aborted) member.reject(signalOf(member).reason);
+    void this.#run(members.filter((member) => !signalOf(member).aborted));
   }
 
   has(lease: Lease): boolean {
@@ -70,7 +73,9 @@ export class Batch {
   async #run(members: Member[]): Promise<void> {
     const [first] = members;
     if (!first) return;
-    this.#stopAfterAll(members.map(({ job }) => job.signal));
+    this.#stopAfterAll(members.map(signalOf));
+    const leases = members.map(({ attempt }) => attempt.lease);
+    for (const lease of leases) lease.together = leases;
     try {
       const jobs = guidedBatch(members.map(({ job }) => job));
       const results = checked(await inAttempt(first.attempt, this.fn, jobs), members.length);

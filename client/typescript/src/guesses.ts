@@ -17,10 +17,10 @@ const BOARD_MEMBERS = new Set("post postTo postAll postAndWait tools append set 
 const REORDER_A_COPY = "reorder a copy, as with jobs.toSorted(…), and return the results in the order of jobs";
 const WAYS_TO_END = "return its result, or throw to fail it; Permanent parks the item, and RetryAfter puts it back";
 
-/** `complain` parks the item. `onHandle` is called when the job reads its lease or its grant. */
-export function guidedJob(job: Job<never>, complain: (message: string) => never, onHandle: () => void): Job<never> {
+/** `complain` parks the item. `onRead` hears of each member that the job reads. */
+export function guidedJob(job: Job<never>, complain: (message: string) => never, onRead: (name: string | symbol) => void): Job<never> {
   const get = (_: object, name: string | symbol) => {
-    if (name === "lease" || name === "grant") onHandle();
+    onRead(name);
     if (name in job) return Reflect.get(job, name);
     if (name === Symbol.toPrimitive) complain("the function gets a job, not its input: write job.input");
     if (typeof name !== "string") return undefined;

@@ -22,6 +22,10 @@ export class Lease {
   keepsOutput = false;
   /** The errors with which the job's result, output files or steps were refused. */
   readonly rejections = new Set<unknown>();
+  /** The leases that one call of the worker's function has got, this one among them. */
+  together: Lease[] = [this];
+  /** The job has taken its signal, or has got the reason for its stop as an error. */
+  #mayHearStop = false;
   readonly #timers: { renewal?: NodeJS.Timeout; expiry?: NodeJS.Timeout; limit?: NodeJS.Timeout } = {};
   readonly #inFlight = new Semaphore(MAX_IN_FLIGHT);
   #renewing: AbortController | undefined;
@@ -106,6 +110,28 @@ export class Lease {
   /** Whether the job was stopped because no node renewed the lease in time. */
   get hasRunOut(): boolean {
     return !this.loss && hasCode(this.job.signal.reason, "lease_expired");
+  }
+
+  /** Returns the signal for the job's own use. Nothing tells whether code that has a signal acts on it, so it is assumed to. */
+  handOutSignal(): AbortSignal {
+    this.#mayHearStop = true;
+    return this.job.signal;
+  }
+
+  /** Throws an error on to the job, which may catch it and return what it has so far. */
+  passOn(error: unknown): never {
+    if (this.job.signal.aborted) this.#mayHearStop = true;
+    throw error;
+  }
+
+  /**
+   * Call this when the job or a step returns. It throws if the job may have stopped early, because after an outage the board would
+   * still take that part of a result. A batch may give up all its items when one signal aborts.
+   */
+  throwIfStopWasHeard(): void {
+    const ranOut = this.together.find((lease) => lease.#mayHearStop && lease.hasRunOut);
+    if (ranOut) this.job.abort(ranOut.job.signal.reason);
+    if (ranOut || this.#mayHearStop) this.job.signal.throwIfAborted();
   }
 
   get isLive(): boolean {

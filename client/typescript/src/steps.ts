@@ -181,6 +181,7 @@ export class Steps {
     try {
       result = (await fn()) ?? null;
       if (this.#stopped) throw this.lease.job.signal.reason;
+      this.lease.throwIfStopWasHeard();
     } catch (error) {
       this.pieces.reset(name);
       throw error;
@@ -250,7 +251,7 @@ export class Steps {
     let after: string | undefined;
     do {
       const call = { query: { name: [name, nameOfMembers(name)], after }, signal: this.lease.job.signal };
-      const page = await this.lease.send("GET", "steps", call);
+      const page = await this.lease.send("GET", "steps", call).catch((error) => this.lease.passOn(error));
       for (const step of page.steps) values.set(step.name, step.value);
       after = page.next;
     } while (after);

@@ -434,7 +434,10 @@ export interface Tool<Schema> {
 export interface Job<Input = unknown> {
   readonly key: string;
   readonly input: Input;
-  /** Aborts after a cancel, at the time limit, and when the lease is lost or no node has renewed it in time. */
+  /**
+   * Aborts after a cancel, at the time limit, and when the lease is lost or no node has renewed it in time. If the job has taken the
+   * signal, what it or a step returns after the abort is not stored, because that may be incomplete.
+   */
   readonly signal: AbortSignal;
   /** From 1. */
   readonly attempt: number;

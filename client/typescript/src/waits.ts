@@ -224,7 +224,7 @@ export class Waits {
   async #ask(body: Answer): Promise<WaitResults | undefined> {
     const { lease, journal } = this.host;
     if (lease.loss) throw lease.loss;
-    lease.job.signal.throwIfAborted();
+    if (lease.job.signal.aborted) lease.passOn(lease.job.signal.reason);
     await Promise.all([this.#sendLog(), this.host.pieces?.flush(), body.keys && this.host.checkReach?.(body.keys)]);
     const send = (totals?: Answer) => lease.send("POST", "wait", { body: { ...body, ...totals } });
     const answer = await (journal?.withUnsentTotals(send) ?? send()).catch(async (error) => {

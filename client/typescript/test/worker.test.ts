@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { describe, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { type Board, connect, type Job, PauseWorker, Permanent, RetryAfter } from "raftboard";
 import { everySecondIsLost, freshBoard, raftboard, resultsOf, startNode, startProgram, startRelay, stateOf, until } from "./nodes.js";
 
@@ -126,22 +127,35 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     assert.deepEqual([runs, (await resultsOf(board))[0]?.result], [1, 1]);
   });
 
-  test("without answers to its renewals a job is stopped, which uses no attempt", async (t) => {
-    const { board, options } = await withItems("a");
-    let runs = 0;
-    const relay = await startRelay(t, node, (route) => route === "heartbeat" && runs === 1 && "lose");
-    const job = async (job: Job) => {
-      if (++runs > 1) return [job.attempt, await job.step("paid", () => 0)];
-      await job.step("paid", async () => (await aborted(job)) && runs++);
-      return job.step("too late", () => "ran");
-    };
-    const { givenBack } = await (await connect({ ...options, url: relay.url })).work("claims/*", job, {
-      ...quickly,
-      ttlMs: 3000,
-      maxAttempts: 1,
-    });
-    assert.deepEqual([givenBack, (await resultsOf(board))[0]?.result], [1, [1, 1]]);
-  });
+  const untilStopped = (job: Job) => until(() => job.step(`probe ${Math.random()}`, () => false).catch(() => true));
+  const stoppedJobs: Record<string, [(job: Job) => unknown, string]> = {
+    "looks at its signal": [aborted, "again"],
+    "combines its signal with another": [(job) => once(AbortSignal.any([job.signal]), "abort"), "again"],
+    "skips a step that does not begin": [untilStopped, "again"],
+    "never looks": [() => setTimeout(3500), "first"],
+  };
+  for (const [name, [outlastLease, expected]] of Object.entries(stoppedJobs)) {
+    for (const place of ["job", "step", "batch"]) {
+      test(`without answers to its renewals, a ${place} that ${name} gives the result "${expected}"`, async (t) => {
+        const { board, options } = await withItems("a", "b");
+        let isOver = false;
+        const relay = await startRelay(t, node, (route) => route === "heartbeat" && !isOver && "lose");
+        const compute = async (job: Job) => {
+          if (isOver) return "again";
+          await outlastLease(job);
+          isOver = true;
+          return "first";
+        };
+        const worker = await connect({ ...options, url: relay.url });
+        const settings = { ...quickly, ttlMs: 3000, maxAttempts: 1 };
+        const computeAll = async (jobs: Job[]) => Array(jobs.length).fill(await compute(jobs[0] as Job));
+        if (place === "batch") await worker.workBatch("claims/*", computeAll, { ...settings, size: 2 });
+        else await worker.work("claims/*", (job) => (place === "job" ? compute(job) : job.step("parts", compute, job)), settings);
+        const results = (await resultsOf(board)).map((row) => row.result);
+        assert.deepEqual(results.sort(), place === "batch" ? [expected, expected] : ["again", expected]);
+      });
+    }
+  }
 
   test("renewals keep a job beyond its ttl, until its time limit fails the attempt", async () => {
     const { board } = await withItems("a");
