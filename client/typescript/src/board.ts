@@ -1014,9 +1014,10 @@ export class Board {
 
   /** What stops a call of a job. The context of a batch names only its first job, whose cancel must not stop the others. */
   #signalOfJob(known = this.#bound): AbortSignal | undefined {
-    if (known) return known.lease.job.signal;
+    if (known) return known.lease.handOutSignal();
     const guessed = this.#guessedAttempt();
-    return guessed?.batch?.signal ?? guessed?.lease.job.signal;
+    const own = guessed?.lease.handOutSignal();
+    return guessed?.batch?.signal ?? own;
   }
 
   /** The attempt that the context names, unless this client is bound. It may be the wrong one, so it never gets a post or a wait. */

@@ -132,6 +132,7 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     "looks at its signal": [aborted, "again"],
     "combines its signal with another": [(job) => once(AbortSignal.any([job.signal]), "abort"), "again"],
     "skips a step that does not begin": [untilStopped, "again"],
+    "catches the error of a call": [(job) => job.board.postAndWait("claims/x/nobody", 1).catch(() => {}), "again"],
     "never looks": [() => setTimeout(3500), "first"],
   };
   for (const [name, [outlastLease, expected]] of Object.entries(stoppedJobs)) {
