@@ -2,11 +2,12 @@
 
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import pytest
 from test_attempts import eventually, post
 
-from raftboard import Item, RetryAfter, Stuck, WorkSummary
+from raftboard import Item, LeaseLost, RetryAfter, Stuck, WorkSummary
 from raftboard._engine import log, now
 
 TOO_MANY_REQUESTS = b"HTTP/1.1 429 X\r\nContent-Length: 0\r\n\r\n"
@@ -76,7 +77,7 @@ def test_a_job_that_never_works_parks_all_items(board, work):
 def outlast_the_lease(lease):
     """Let the lease run out only by the client's clock, as in an outage of the cluster."""
     lease._held.expires = now()
-    assert lease.lost
+    assert lease._held.loss()
 
 
 def test_outages_give_an_attempt_back_only_three_times(board, work):
@@ -140,3 +141,48 @@ def test_a_worker_says_that_it_drains(board, work):
 def test_a_removed_option_names_its_replacement(work, option):
     with pytest.raises(TypeError, match="retry_for=1800"):
         work(print, **{option: 1})
+
+
+def break_off(lease):
+    if lease.lost:
+        return "a part"
+
+
+def catch_check(lease):
+    with suppress(LeaseLost):
+        lease.check()
+
+
+def skip_failed_step(lease):
+    with suppress(LeaseLost):
+        lease.step("next", lambda: 1)
+
+
+@pytest.mark.parametrize("place", ["job", "step"])
+@pytest.mark.parametrize("look", [break_off, catch_check, skip_failed_step, None])
+def test_what_a_job_returns_after_it_has_seen_an_outage_is_no_result(board, work, look, place):
+    def compute(lease):
+        if lease.generation > 1:
+            return "again"
+        assert not lease.lost
+        outlast_the_lease(lease)
+        if look:
+            look(lease)
+        return "first"
+
+    post(board)
+    work(compute if place == "job" else lambda lease: lease.step("parts", compute, lease), max_attempts=1)
+    assert [row.result for row in board.results("claims/*")] == ["again" if look else "first"]
+
+
+def test_a_batch_that_has_seen_one_item_lost_stores_no_result(board):
+    def job(leases):
+        if leases[0].generation > 1:
+            return ["again"] * len(leases)
+        for lease in leases:
+            outlast_the_lease(lease)
+        return [break_off(leases[0])] * len(leases)
+
+    board.post_all([Item("claims/a", 1), Item("claims/b", 2)])
+    board.work_batch("claims/*", job, size=2, until_empty=True, max_attempts=1)
+    assert [row.result for row in board.results("claims/*")] == ["again", "again"]

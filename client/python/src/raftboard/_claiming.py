@@ -412,8 +412,14 @@ class Grant(Guiding):
 
     @property
     def lost(self) -> bool:
-        """Whether the board has ended the lease, its time limit is over, or no renewal succeeded in time."""
-        return self._held.loss() is not None or bool(self._held.gate.suspended_at)
+        """Whether the board has ended the lease, its time limit is over, or no renewal succeeded in time.
+
+        Once this has given True, what a worker's job or a step returns is not stored, because it may be incomplete.
+        """
+        if self._held.loss() is None:
+            return bool(self._held.gate.suspended_at)
+        self._held.has_read_lost = True
+        return True
 
     def check(self) -> None:
         """Raise LeaseLost if the lease is lost. This sends no request."""

@@ -158,6 +158,7 @@ class Hold:
         self.ending = False  # A request that may end the lease is on its way.
         self.adopted = False  # Another process or client made the claim, and handed the lease to this one.
         self.given_up = False  # The job was told that the lease is lost, but the lease has yet to be given back.
+        self.has_read_lost = False  # `lease.lost` has given True.
         self.worker_limit = False  # Even a release would park the item, because of its worker's max_attempts.
         self.reported = False  # A call has returned the loss to the caller, so leaving the block does not raise it.
         self.send_renewal: Callable[[Request], Awaitable[Object]] = session.send
@@ -349,6 +350,12 @@ class Hold:
         After an outage the board may still take a result.
         """
         return None if (loss := self.loss()) is self._expiry else loss
+
+    def seen_loss(self) -> LeaseLost | None:
+        """Like `loss`, but only once the job knows of it. What the job or a step returns may then be incomplete."""
+        loss = self.loss()
+        was_raised = loss is not None and loss.__traceback__ is not None  # The job may have caught it.
+        return loss if self.has_read_lost or was_raised else None
 
     def check_may_end(self) -> None:
         """Raise if the board would surely refuse an ending."""
@@ -552,6 +559,15 @@ def holds_of(session: Session) -> WeakValueDictionary[tuple[str, int], Hold]:
 def listed_holds(session: Session) -> list[Hold]:
     """List a session's leases from any thread. The dictionary's own `copy` could fail if the engine adds a lease."""
     return [hold for reference in holds_of(session).valuerefs() if (hold := reference())]
+
+
+def seen_outage(holds: Sequence[Hold]) -> LeaseLost | None:
+    """Return the error of a lease that has run out only by this client's clock, if its job knows that.
+
+    The job may have stopped early, and the board may still take what it returns. A batch may give up all its items when
+    it finds one of them lost.
+    """
+    return next((loss for hold in holds if (loss := hold.seen_loss()) and not hold.final_loss()), None)
 
 
 def warn_of_inputs(holds: Sequence[Hold]) -> None:

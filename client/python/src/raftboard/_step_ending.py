@@ -15,7 +15,7 @@ from typing import Any, ParamSpec, cast
 
 from ._causes import StopWork, is_interruption, is_stray_cancellation, is_suspension
 from ._engine import BlockingRunner, Coro, Runner, T, engine, first
-from ._holding import Hold
+from ._holding import Hold, seen_outage
 from ._step_ledger import StepCall, enclosing_calls
 from ._waits import refuse_unfinished_waits
 
@@ -51,6 +51,9 @@ class EndingSteps(FinishingSteps):
             try:
                 await refuse_unawaited_at_end(self._holds(), self._run)
                 _raise_fatal(self._holds())
+                # A block stores no result by ending, so this is only for a worker's leases.
+                if loss := seen_outage([hold for hold in self._holds() if hold.sync]):
+                    raise loss
             except BaseException as late:
                 await self.__aexit__(None, late, None)
                 raise
@@ -66,6 +69,8 @@ class EndingSteps(FinishingSteps):
 
 async def outcomes_after_steps(holds: Sequence[Hold], outcomes: Sequence[Any], run: Runner) -> list[Any]:
     """Wait for the steps of a batch's failed items. A step's fatal error replaces the outcome of its item alone."""
+    if loss := seen_outage(holds):
+        outcomes = [outcome if isinstance(outcome, BaseException) else loss for outcome in outcomes]
     items = list(zip(holds, outcomes, strict=True))
     await refuse_unawaited_at_end([hold for hold, outcome in items if not isinstance(outcome, BaseException)], run)
     failed = [hold for hold, outcome in items if hold.steps.fatal or isinstance(outcome, BaseException)]

@@ -173,6 +173,8 @@ class _Step:
     async def _run_and_store(self) -> Any:
         files = self.hold.workspace.files_of_result()
         given = await self._call_function()
+        if loss := self.hold.seen_loss():
+            raise loss
         self.hold.steps.note_result(self.call)
         try:
             data = encode(given)
