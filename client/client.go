@@ -144,6 +144,7 @@ type Client struct {
 	usedToken    atomic.Value // a string: that of the newest session
 	knownSecrets joblog.KnownSecrets
 	jobs         scopedJobs
+	running      runningJobs
 
 	mu     sync.Mutex
 	closed bool

@@ -52,6 +52,8 @@ type Lease struct {
 
 	posts steps.PostCounter
 
+	stopWatch atomic.Pointer[stopWatch] // set once a worker has called its function
+
 	outbox atomic.Pointer[outbox] // nil until the job emits
 
 	access atomic.Pointer[jobAccess] // nil until a scoped job needs it
@@ -78,6 +80,10 @@ type Lease struct {
 	cancel context.CancelCauseFunc
 	cause  error // of ctx, if the lease ended before ctx was made
 	lost   chan struct{}
+
+	// These are what Context and Lost give out in place of ctx and lost. They too are made when first asked for, and guarded by mu.
+	watched  *watchedContext
+	lossBell *bell
 
 	endSpan func(error) // of the job's run, while that lasts; guarded by mu
 }
@@ -432,6 +438,7 @@ func (l *Lease) signal(e Ended) bool {
 	first := l.loop.b.show(l.id) // before anybody acts on the loss and hears of it again
 	l.endContext(lossError(e.Cause))
 	close(l.lostChannel())
+	l.bellOfLoss().ring()
 	if first {
 		l.loop.b.call(e)
 	}

@@ -169,7 +169,7 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 			return blamelessError{last}
 		}
 		// A lease that has run out only by this client's clock may still be valid on the board.
-		leaseIsOver := l.Context().Err() != nil && !l.expiredLocally()
+		leaseIsOver := l.ownContext().Err() != nil && !l.expiredLocally()
 		if leaseIsOver || l.loop.c.rest(ctx, pause) != nil {
 			return blamelessError{last}
 		}

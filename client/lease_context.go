@@ -7,6 +7,20 @@ import "context"
 // the cause with errors.Is, because ErrItemCancelled and ErrTimeLimit are kinds of ErrLost.
 // If the item is cancelled or released by force, the client notices within 2 s, unless the loop is manual or attached.
 func (l *Lease) Context() context.Context {
+	ctx, watch := l.ownContext(), l.stopWatch.Load()
+	if watch == nil {
+		return ctx
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.watched == nil {
+		l.watched = &watchedContext{Context: ctx, watch: watch}
+	}
+	return l.watched
+}
+
+// ownContext is Context for the client itself, whose look at it does not mean that the job has seen a stop.
+func (l *Lease) ownContext() context.Context {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -36,7 +50,22 @@ func (l *Lease) endContext(cause error) {
 }
 
 // Lost is closed when the lease is lost; Ended then says how.
-func (l *Lease) Lost() <-chan struct{} { return l.lostChannel() }
+func (l *Lease) Lost() <-chan struct{} { return l.bellOfLoss().channel }
+
+func (l *Lease) bellOfLoss() *bell {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lossBell == nil {
+		l.lossBell = newBell()
+	}
+	return l.lossBell
+}
+
+func (l *Lease) lossWasHeard() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.lossBell != nil && l.lossBell.wasHeard()
+}
 
 func (l *Lease) lostChannel() chan struct{} {
 	l.mu.Lock()

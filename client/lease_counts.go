@@ -78,7 +78,7 @@ func (l *Lease) budgetedCounts(totals map[string]float64) []string {
 	names, err := ask(context.Background(), briefly)
 	if err != nil && slices.ContainsFunc(slices.Collect(maps.Keys(totals)), l.batchLog().HasTotal) {
 		l.warn("Progress waits for the board, to learn which counts have a budget")
-		names, err = ask(l.Context(), wholeOutage)
+		names, err = ask(l.ownContext(), wholeOutage)
 	}
 	if err == nil {
 		l.budgeted.Store(&names)

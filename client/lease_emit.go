@@ -123,6 +123,9 @@ func (s jobStep) computeWithPieces(ctx context.Context, try *steps.Try, use step
 			}
 		}()
 		result, err := fn(ctx)
+		if err == nil && s.lease != nil {
+			err = s.lease.seenStop()
+		}
 		failed = err != nil && !errors.Is(err, steps.ErrNotStored)
 		return result, err
 	})

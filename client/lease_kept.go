@@ -58,7 +58,7 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 // Keep saves done and the directory dir, which may be "", as [Lease.UploadResult] does after a failed upload. cause says why they
 // cannot be stored. Keep returns it, with the place of the output in front. It saves nothing if the item has been erased or removed.
 func (l *Lease) Keep(done Done, dir string, opts KeepOptions, cause error) error {
-	record, isGone := l.recordOrAbsence(context.WithoutCancel(l.Context()))
+	record, isGone := l.recordOrAbsence(context.WithoutCancel(l.ownContext()))
 	if isGone {
 		return cause
 	}
@@ -212,7 +212,7 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 	// Only a person can settle hidden files, and the job would just make them again.
 	case resultOf(err).GetField() == attachfile.FieldHidden:
 	// The fault may lie with this output, and the attempt is still running, so the job can make a new one.
-	case !blameless(err) && ctx.Err() == nil && l.Context().Err() == nil:
+	case !blameless(err) && ctx.Err() == nil && l.ownContext().Err() == nil:
 		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))
 		return Done{}, false, nil
 	}

@@ -1,12 +1,14 @@
 package client
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
 
 	"raftboard/client/worker/joblog"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/transfer"
 )
 
 // Stderr returns a writer to the attempt's log, which [Board.Logs] and `raftboard logs` read. A write never fails and never
@@ -40,6 +42,18 @@ func (w logWriter) Write(p []byte) (int, error) {
 func (w logWriter) Log() *joblog.Log { return w.lease.batchLog() }
 
 func (l *Lease) sendsOutput() bool { return l.loop.worker == nil || !l.loop.worker.opts.NoLogs }
+
+// IsLogged tells whether the board takes this attempt's output. If not, an error should not quote that output either.
+// It asks the board, and is false if no answer comes within a few seconds.
+func (l *Lease) IsLogged(ctx context.Context) bool {
+	if !l.sendsOutput() {
+		return false
+	}
+	ctx, cancel := transfer.WithTimeout(ctx, partingTime)
+	defer cancel()
+	board, _, _ := l.loop.b.Describe(ctx, ReadOptions{})
+	return board.GetHead().GetSettings().GetKeepLogs()
+}
 
 // Progress says how far the attempt is, without waiting for the board. Secrets in the text are masked, and it is cut to 512 bytes.
 // An empty text leaves the previous one in place. Counts are totals of this attempt, so a repeat adds nothing; for costs, use

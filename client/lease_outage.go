@@ -58,9 +58,10 @@ func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.Can
 		detached, release = context.WithDeadline(detached, deadline)
 	}
 	finishing, stop := context.WithCancelCause(detached)
-	unhook := context.AfterFunc(ctx, func() {
+	ending := unwatched(ctx) // the work is finished, so the job does not stop early for what this sees
+	unhook := context.AfterFunc(ending, func() {
 		// Pass on the end of ctx, unless its cause is that the lease has run out only by this client's clock.
-		if cause := context.Cause(ctx); !errors.Is(cause, ErrLost) || !l.expiredLocally() {
+		if cause := context.Cause(ending); !errors.Is(cause, ErrLost) || !l.expiredLocally() {
 			stop(cause)
 		}
 	})
@@ -68,7 +69,7 @@ func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.Can
 		select {
 		case <-finishing.Done():
 			return
-		case <-l.Lost():
+		case <-l.lostChannel():
 		}
 		if w := l.loop.worker; w != nil {
 			// The renewals below also end if the worker aborts its work.

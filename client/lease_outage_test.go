@@ -34,7 +34,11 @@ func TestAnOutageThatOutlastsALeaseUsesNoAttempt(t *testing.T) {
 						return client.Done{}, nil
 					}
 					downFor(c.outage)(b)
-					<-ctx.Done()
+					if c.err == nil {
+						time.Sleep(opts.Duration) // it must not see the end of its context
+					} else {
+						<-ctx.Done()
+					}
 					time.Sleep(c.runsOn)
 					return client.Done{}, c.err
 				}, c.attempts...), nil)
@@ -96,10 +100,9 @@ func TestAJobThatRunsOnKeepsALeaseThatIsShorterThanItsLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
 		opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 1, Loop: client.LoopOptions{TTL: 10 * time.Minute}}
-		b.wantError(b.work(opts, func(ctx context.Context, _ *client.Lease) (client.Done, error) {
+		b.wantError(b.work(opts, func(context.Context, *client.Lease) (client.Done, error) {
 			downFor(40 * time.Second)(b)
-			<-ctx.Done()
-			time.Sleep(3 * time.Minute)
+			time.Sleep(4 * time.Minute)
 			return client.Done{}, nil
 		}, "jobs/a 1 done"), nil)
 	})

@@ -36,6 +36,7 @@ func (b *Board) Steps(ctx context.Context, q *wirepb.StepsQuery, opts ReadOption
 // If the function of Work fails, its running steps have a minute to finish, and no new one begins. So do not cancel ctx
 // when another step fails, as errgroup.WithContext does.
 //
+// Nothing is stored either once the job has seen that it must stop, because fn may have returned early; see [Board.Work].
 // While the lease may live, Step waits for a cluster that is down or full. Its error is [Permanent] if the result is too large
 // or no JSON. A result that is too large stays on this machine, and a later attempt stores it without running fn if the board takes it then.
 // The board drops the steps when the item is done or removed, or when its input or the results of its prerequisites change.
@@ -237,10 +238,10 @@ func (s jobStep) compute(ctx context.Context, fn stepFunc) ([]byte, error) {
 // cancelledByJob tells that the job has cancelled ctx itself, while its worker wants it to go on.
 func (s jobStep) cancelledByJob(ctx context.Context) bool {
 	w := s.loop.worker
-	if w == nil || s.lease == nil || !errors.Is(ctx.Err(), context.Canceled) {
+	if w == nil || s.lease == nil || !errors.Is(unwatched(ctx).Err(), context.Canceled) {
 		return false
 	}
-	return w.working.Err() == nil && s.lease.Context().Err() == nil
+	return w.working.Err() == nil && s.lease.ownContext().Err() == nil
 }
 
 // send commits a change of the item's steps.

@@ -27,7 +27,7 @@ type lockTurn struct {
 
 // isOver also looks at the leases, because ctx ends only a moment after them.
 func (t *lockTurn) isOver() bool {
-	return t.ctx.Err() != nil || slices.ContainsFunc(t.endsWith, func(lease *Lease) bool { return lease.Context().Err() != nil })
+	return t.ctx.Err() != nil || slices.ContainsFunc(t.endsWith, func(lease *Lease) bool { return lease.ownContext().Err() != nil })
 }
 
 func (t *lockTurn) overlaps(paths []string) bool {
@@ -104,7 +104,7 @@ func (l *Loop) takeTurn(own *lockTurn) (sibling *lockTurn, locks []*boardpb.Path
 // cancelAfterLease ends the turn with the cause of a lease that has ended, so that the Lock still learns of a loss.
 func (t *lockTurn) cancelAfterLease() {
 	for _, lease := range t.endsWith {
-		if cause := context.Cause(lease.Context()); cause != nil {
+		if cause := context.Cause(lease.ownContext()); cause != nil {
 			t.cancel(cause)
 		}
 	}

@@ -30,7 +30,7 @@ type PostToOptions struct {
 // A job that runs again does not repeat the posts of its earlier attempts: it gets their keys, and the Result's tally counts
 // them as existing. The board remembers them for as long as the job's steps; see [Lease.Step].
 // The job is that of ctx, or else the one for which a worker has started this process. In a batch, pass the [Lease.Context] of one
-// item.
+// item. If a job of this client posts with another context, the error is [Permanent]; see [OutsideJob].
 func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item, opts PostToOptions) ([]string, *boardpb.Result, error) {
 	if len(items) == 0 || len(items) > maxEnqueueItems {
 		return nil, nil, refusePostTo("items", fmt.Sprintf("a post has 1 to %d items, not %d", maxEnqueueItems, len(items)), "post a longer list in parts")
@@ -125,7 +125,8 @@ type namedPost struct {
 	step   string // the name of the job's step that records the post, or ""
 	posted bool   // the step says that the board has taken the items
 
-	during []string // the job's steps that may have made the post in any attempt
+	during []string    // the job's steps that may have made the post in any attempt
+	sender *postSender // set if the job does not number equal posts
 }
 
 func (b *Board) beginPost(ctx context.Context, to string, count int, opts PostToOptions, digest func() string) (*namedPost, error) {

@@ -26,6 +26,14 @@ type postRecord struct {
 	Keys   []string `json:"keys,omitempty"` // instead of those two, in the record of a post with a name
 	// During names the steps that may have made the post, although it is recorded outside them.
 	During []string `json:"during,omitempty"`
+	// Sender is set if the job does not number equal posts.
+	Sender *postSender `json:"sender,omitempty"`
+}
+
+// postSender is the last request that has made or repeated a post.
+type postSender struct {
+	Generation uint64 `json:"generation"`
+	Request    string `json:"request,omitempty"` // the hash of its idempotency key, if it had one
 }
 
 // batchKey marks the context of a job that has several items.
@@ -39,6 +47,9 @@ func (b *Board) findJob(ctx context.Context) (*steps.PostingJob, *Loop, error) {
 	if job := steps.PostingJobIn(ctx); job != nil || b.c.node != nil {
 		return job, nil, nil
 	}
+	if isOutsideJob(ctx) {
+		return nil, nil, nil
+	}
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
 		counter := &item.lease.posts
 		job := &steps.PostingJob{Lease: item.lease.For(), Call: counter.Call, Step: counter.StepOfChildren, TakeName: counter.TakeName}
@@ -49,6 +60,9 @@ func (b *Board) findJob(ctx context.Context) (*steps.PostingJob, *Loop, error) {
 	}
 	if ctx.Value(batchKey{}) != nil {
 		return nil, nil, refusePostTo("lease", inBatch, "pass lease.Context() of that item as the context")
+	}
+	if b.c.isCalledByJob() {
+		return nil, nil, refuseStrayPost()
 	}
 	job, isBatch := steps.InheritedJob()
 	if isBatch {
@@ -106,6 +120,12 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	}
 	p.step = steps.PostStepPrefix + steps.Hash(what, call)
 	p.during = job.During
+	if job.IsUnnumbered {
+		p.sender = &postSender{Generation: job.Lease.Generation}
+		if key := stringFrom(ctx, identityKey); key != "" {
+			p.sender.Request = steps.Hash(key)
+		}
+	}
 	return p.loadOrStore(inprocess.Patient(ctx))
 }
 
@@ -162,7 +182,25 @@ func (p *namedPost) load(ctx context.Context) (found bool, _ error) {
 			"give your own steps other names")
 	}
 	p.first, p.posted, p.keys = first, record.Posted, record.Keys
-	return true, p.checkDuring(ctx, record.During)
+	if err := p.checkDuring(ctx, record.During); err != nil {
+		return true, err
+	}
+	return true, p.checkSender(ctx, record.Sender)
+}
+
+// checkSender refuses a post without a number if this attempt has made an equal one. It is either a further item or a request that
+// was sent again, and only an idempotency key tells which.
+func (p *namedPost) checkSender(ctx context.Context, earlier *postSender) error {
+	switch {
+	case p.sender == nil:
+		return nil
+	case earlier == nil || earlier.Generation != p.sender.Generation:
+		return p.store(WithIdempotencyKey(ctx, ""))
+	case p.sender.Request != "" && p.sender.Request == earlier.Request:
+		return nil
+	}
+	return refusePostTo("call", "nothing was posted, because this attempt has already sent an equal post, for "+p.key(0),
+		`number equal posts, as with "call":"2"; to repeat a request, send the header Idempotency-Key`)
 }
 
 // checkDuring is given the steps that may have made an earlier attempt's equal post. If this attempt skips one of them, the new post
@@ -191,9 +229,9 @@ func (p *namedPost) checkDuring(ctx context.Context, earlier []string) error {
 func (p *namedPost) store(ctx context.Context) error {
 	record := postRecord{Keys: p.keys}
 	if p.keys == nil {
-		record = postRecord{First: p.first.String(), Posted: p.posted, During: p.during}
+		record = postRecord{First: p.first.String(), Posted: p.posted, During: p.during, Sender: p.sender}
 	}
-	value, _ := json.Marshal(record) // strings and a bool cannot fail
+	value, _ := json.Marshal(record) // plain fields cannot fail
 	op := &boardpb.StoreSteps{Key: p.lease.Key, Generation: p.lease.Generation, Steps: []*boardpb.StepValue{{Name: p.step, Value: value}}}
 	_, err := p.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}})
 	return err

@@ -42,7 +42,7 @@ type WorkOptions struct {
 	// NoLogs keeps what the function writes to its lease from the board. Progress, counts and reasons are still sent.
 	NoLogs bool
 	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
-	// ErrAborted. The items of those that return an error go back without using up an attempt.
+	// ErrAborted. The items of those that see it, or return an error, go back without using up an attempt.
 	Abort <-chan struct{}
 	// OnItem is called after each attempt. A completion may have claimed the next item by then; if OnItem
 	// stops the worker, that item goes back without using up an attempt.
@@ -61,6 +61,9 @@ type WorkOptions struct {
 	// FinishesKept promises that the function begins with [Lease.UploadKept]. An item whose output this machine has kept
 	// then does not wait for a spent budget; see [Lease.FinishOnly].
 	FinishesKept bool
+	// FailsWhenStopped promises that the function returns an error whenever it stops early. Its results are then stored even
+	// if it has seen the end of its context.
+	FailsWhenStopped bool
 	// RetryFor tries a failed item again after pauses that double from 1 s to 5 minutes. The item is parked once it has used
 	// MaxAttempts and its pauses add up to this time, so a shorter outage parks nothing. Return a Permanent
 	// error for an item that is bad. Panics, lost leases and refused results get no extra tries, and a namespace's max_attempts
@@ -118,6 +121,10 @@ const partingTime = 3 * time.Second
 // loops and returns nil. fn's own context ends only when its lease is lost, its item is cancelled,
 // its time is up or the work is aborted; fn should then return. If fn panics or calls runtime.Goexit, its
 // attempt fails and the worker stops. The board gets the value and the stack, and the panic goes on.
+//
+// Once fn has seen the end of its context, what it returns is no result, because it may be incomplete. After an outage or an abort,
+// the item then goes back without using up an attempt. fn sees the end by receiving from Done or [Lease.Lost], by an error from Err,
+// or through a derived context that is still in use. If it has not looked, its result is stored.
 //
 // Work outlives elections, outages and limits that pass. On a full board it keeps the lease and the
 // result until there is room; with UntilEmpty it gives the item back and returns the refusal.
@@ -374,7 +381,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 		return w.giveBack(lease, nil), nil
 	}
 	w.beginRun(lease)
-	ctx := lease.Context()
+	ctx := lease.ownContext()
 	if w.abortable() { // an abort ends only fn's context: the lease is renewed until fn has returned
 		var cancel context.CancelCauseFunc
 		ctx, cancel = context.WithCancelCause(ctx)

@@ -154,7 +154,7 @@ func (w *worker) endAfterError(lease *Lease, err error) Attempt {
 	// An outage has stopped the job, so the item is not to blame. If the board has ended the lease meanwhile, it refuses this.
 	case lease.expiredLocally() && !postpones && w.forgivesOutage(lease.Key()):
 		return w.giveBack(lease, err)
-	case errors.Is(context.Cause(lease.Context()), ErrLost) && !lease.expiredLocally():
+	case errors.Is(context.Cause(lease.ownContext()), ErrLost) && !lease.expiredLocally():
 		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {
 			// A renewal found the lease ended, but not why. A process that the function started may have ended it.
 			return w.lookUp(lease, err)
@@ -197,7 +197,7 @@ func (l *Lease) mayHaveEnded(err error) bool {
 	// The lease's context alone does not tell: another goroutine may have heard of the end first, and not yet cancelled the context.
 	// So this also asks whether err reports the end.
 	_, over := overBy(err)
-	return over || l.Context().Err() != nil || survivable(err)
+	return over || l.ownContext().Err() != nil || survivable(err)
 }
 
 // notCompleted ends an attempt whose completion was refused or got no answer.
@@ -300,7 +300,7 @@ func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Resul
 			w.onAnswer(res, err)
 		}
 		mayPass := survivable(err) || errors.Is(err, ErrLimitBoardBytes) && !w.opts.UntilEmpty
-		mayLive := lease.Context().Err() == nil || lease.expiredLocally() && errors.Is(err, ErrUnavailable)
+		mayLive := lease.ownContext().Err() == nil || lease.expiredLocally() && errors.Is(err, ErrUnavailable)
 		if !mayPass || last || !mayLive {
 			return err
 		}

@@ -122,12 +122,12 @@ func (w *worker) batchContext(leases []*Lease) (_ context.Context, release func(
 		var cause error
 		for _, lease := range leases {
 			// Once there is a cause, skip the leases that ended before it, so that the cause is that of the last lease to end.
-			if lease.Context().Err() != nil && cause != nil {
+			if lease.ownContext().Err() != nil && cause != nil {
 				continue
 			}
 			select {
-			case <-lease.Context().Done():
-				cause = context.Cause(lease.Context())
+			case <-lease.ownContext().Done():
+				cause = context.Cause(lease.ownContext())
 			case <-ctx.Done():
 				return
 			}

@@ -1,12 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
-
-	"raftboard/client/worker/steps"
 )
 
 // A worker drains when it has been told to stop: it claims nothing more, and lets its running jobs finish.
@@ -67,8 +66,9 @@ func (w *worker) callOne(ctx context.Context, lease *Lease) (Done, error) {
 	if err := lease.withholdInput(ctx); err != nil {
 		return Done{}, err
 	}
-	defer steps.EnterJob(ctx)()
-	return w.fn(withViewer(ctx, lease), lease)
+	defer w.b.c.running.enter(ctx)()
+	done, err := w.fn(w.watchStop(withViewer(ctx, lease), lease), lease)
+	return done, cmp.Or(err, lease.seenStop())
 }
 
 // callBatch runs the function of WorkBatch.
@@ -88,7 +88,14 @@ func (w *worker) callBatch(ctx context.Context, leases []*Lease) ([]ItemResult, 
 	if len(fresh) == 0 {
 		return kept, nil
 	}
-	defer steps.EnterJob(ctx)()
-	results, err := w.batch.fn(withViewer(underLeases(ctx, fresh...), fresh[0]), fresh)
-	return append(slices.Clip(results), kept...), err
+	defer w.b.c.running.enter(ctx)()
+	results, err := w.batch.fn(w.watchStop(withViewer(underLeases(ctx, fresh...), fresh[0]), fresh...), fresh)
+	results = slices.Clone(results)
+	for i, result := range results {
+		// A function that returns an error has said that it stopped early, and lists only the items that it has finished.
+		if err == nil && result.Err == nil && result.Lease != nil {
+			results[i].Err = result.Lease.seenStop()
+		}
+	}
+	return append(results, kept...), err
 }

@@ -115,7 +115,7 @@ func (w *worker) needsLog(lease *Lease, err error) bool {
 		return true
 	}
 	reasonIsCut := len(err.Error()) > maxReason
-	return reasonIsCut && lease.Context().Err() == nil
+	return reasonIsCut && lease.ownContext().Err() == nil
 }
 
 // givesNoReason tells whether the attempt is going to end without a failure that has err as its reason.
@@ -127,7 +127,7 @@ func (w *worker) givesNoReason(lease *Lease, err error) bool {
 	if postpones || blameless(err) || errors.Is(err, ErrStopWork) { // the item is given back, not failed
 		return true
 	}
-	return lease.Context().Err() != nil || w.working.Err() != nil // the lease has ended, or the work is aborted
+	return lease.ownContext().Err() != nil || w.working.Err() != nil // the lease has ended, or the work is aborted
 }
 
 // overdueWith is the failure of an attempt that ran out of time, and whose function returned err. It keeps only the
@@ -188,7 +188,7 @@ func (w *worker) abandon(panicked any, leases ...*Lease) {
 		if ended, over := w.endIfCancelledOrOverdue(leases[i], cause); over {
 			return ended
 		}
-		if leases[i].Context().Err() != nil { // the lease has ended already, so it cannot be failed
+		if leases[i].ownContext().Err() != nil { // the lease has ended already, so it cannot be failed
 			return w.lookUp(leases[i], cause)
 		}
 		return w.fail(leases[i], workerlimit.AsCrash(cause))

@@ -85,7 +85,7 @@ func (l *Lease) Board(ctx context.Context) (*Board, error) {
 	if loop := access.loop.Load(); loop != nil {
 		return loop.b, nil
 	}
-	c, err := l.loop.c.dialJob(l.Context(), token)
+	c, err := l.loop.c.dialJob(l.ownContext(), token)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (l *Lease) Token(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("the job got no credential: %w", err)
 	}
-	l.loop.c.jobs.keepSecret(l.Context(), access.token)
+	l.loop.c.jobs.keepSecret(l.ownContext(), access.token)
 	return access.token, nil
 }
 

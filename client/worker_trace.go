@@ -33,7 +33,7 @@ func (w *worker) beginRun(l *Lease) {
 	if tracer == nil {
 		return
 	}
-	ctx, end := tracer.Start(l.Context(), Span{Kind: SpanRun, Name: "run " + w.opts.Pattern, Parent: l.Trace(), Key: l.Key(), Attempt: l.Attempt()})
+	ctx, end := tracer.Start(l.ownContext(), Span{Kind: SpanRun, Name: "run " + w.opts.Pattern, Parent: l.Trace(), Key: l.Key(), Attempt: l.Attempt()})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ctx, l.endSpan = ctx, end

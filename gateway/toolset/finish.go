@@ -65,6 +65,22 @@ func (in finishInput) contentIsRemark() bool {
 	return false
 }
 
+// resultOf returns the content as a JSON string. A yes or no to a job's question becomes true or false, as that of a person does.
+func (a *Agent) resultOf(ctx context.Context, h lease.Handle, content string) ([]byte, error) {
+	choice := queuetext.YesOrNo(content)
+	if choice == nil {
+		return jsonString(content), nil
+	}
+	got, _, err := a.board().Get(ctx, h.Key, client.ReadOptions{})
+	if err != nil && !errors.Is(err, client.ErrNotFound) { // a key that only serves as a lock has no value
+		return nil, err
+	}
+	if got.GetLease().GetQuestion() {
+		return choice, nil
+	}
+	return jsonString(content), nil
+}
+
 func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation, error) {
 	h, err := lease.Parse(in.Lease)
 	if err != nil {
@@ -91,7 +107,9 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 	case "complete":
 		op := &boardpb.Complete{ResultsKey: in.ResultsKey, Cites: in.Cites}
 		if in.Content != "" {
-			op.Result = jsonString(in.Content)
+			if op.Result, err = a.resultOf(ctx, h, in.Content); err != nil {
+				return nil, err
+			}
 		}
 		if a.Outputs != nil && h == *a.Item {
 			if op.Attachments, err = a.Outputs(ctx, a.board(), op); err != nil {

@@ -50,7 +50,8 @@ func StepIn(ctx context.Context) string {
 // EnterStep says that the posts of the calling goroutine, and of those that it starts from now on, belong to a step.
 // InStep is not enough, because the function of typed.Step gets no context of its own.
 func (c *PostCounter) EnterStep(ctx context.Context, name string) (leave func()) {
-	caller, label := callingGoroutine(), rand.Text()
+	caller := callingGoroutine()
+	label := caller.job() + beforeStep + rand.Text()
 	setLabel(ctx, label)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -111,7 +112,7 @@ func (c *PostCounter) During(ctx context.Context) (names []string) {
 	caller := callingGoroutine()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	hasLabel := caller.label == noStep || c.labeled[caller.label] != nil
+	hasLabel := caller.isOutsideSteps() || c.labeled[caller.label] != nil
 	if hasLabel || c.running[caller.id] != nil {
 		return nil
 	}

@@ -2,6 +2,7 @@ package steps
 
 import (
 	"context"
+	"crypto/rand"
 	"runtime/debug"
 	"runtime/pprof"
 	"strings"
@@ -9,19 +10,30 @@ import (
 
 // stepLabel is the profiler label that marks the goroutines of a step. A label is all that a goroutine inherits from its creator.
 // Its absence proves nothing: a tracer or pprof.Do replaces all labels, and GODEBUG=tracebacklabels=0 hides them. So a job's other
-// goroutines have it too, with the value noStep.
-const stepLabel, noStep = "raftboard_step", "none"
+// goroutines have it too. Its value is the id of the job, then beforeStep, and then the id of the step, if there is one.
+const stepLabel, beforeStep = "raftboard_step", "_"
 
-// EnterJob marks the calling goroutine, and those that it starts from now on, as being outside all steps.
-func EnterJob(ctx context.Context) (leave func()) {
-	setLabel(ctx, noStep)
-	return func() { setLabel(ctx, "") }
+// EnterJob marks the calling goroutine, and those that it starts from now on, as being in a new job and outside all its steps.
+func EnterJob(ctx context.Context) (id string, leave func()) {
+	id = rand.Text()
+	setLabel(ctx, id+beforeStep)
+	return id, func() { setLabel(ctx, "") }
 }
+
+// JobOfCaller returns the id of the job from which the calling goroutine comes, or "". That job may have ended.
+func JobOfCaller() string { return callingGoroutine().job() }
 
 type goroutine struct {
 	id    string
 	label string // the value of stepLabel, or ""
 }
+
+func (g goroutine) job() string {
+	id, _, _ := strings.Cut(g.label, beforeStep)
+	return id
+}
+
+func (g goroutine) isOutsideSteps() bool { return strings.HasSuffix(g.label, beforeStep) }
 
 // callingGoroutine describes the caller from the stack trace of a new goroutine. That trace begins with the inherited labels, as in
 // "goroutine 8 [running] {raftboard_step: ABC}:", and ends with "created by f in goroutine 7".

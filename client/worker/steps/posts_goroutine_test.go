@@ -24,7 +24,7 @@ func TestOnlyAGoroutineWithoutTheJobsLabelNamesTheRunningSteps(t *testing.T) {
 	for setting, want := range map[string]string{"tracebacklabels=1": "", "tracebacklabels=0": "inner outer"} {
 		t.Setenv("GODEBUG", setting)
 		var counter PostCounter
-		leaveJob := EnterJob(t.Context())
+		_, leaveJob := EnterJob(t.Context())
 		begin, during := make(chan struct{}), make(chan []string)
 		go func() {
 			<-begin

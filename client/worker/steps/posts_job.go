@@ -30,6 +30,8 @@ type PostingJob struct {
 	// Call returns an id for the next post, given the digest of that post. No other post of the attempt gets the same id.
 	// If Call is nil, posts are not recorded.
 	Call func(ctx context.Context, digest string) (string, error)
+	// IsUnnumbered says that Call gives equal posts the same id after all. The second of them in an attempt is then refused.
+	IsUnnumbered bool
 	// Step names the step in which the caller runs, or returns "".
 	Step func(ctx context.Context) string
 	// During names the running steps that may be making the post, if the caller cannot tell.

@@ -17,6 +17,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/units"
 )
 
@@ -41,6 +42,7 @@ type answers struct {
 	// as reasons of failures.
 	others *stream
 	mask   Mask
+	stop   <-chan struct{} // closed when the command is to stop
 
 	line     []byte // the current line so far, cut off at LongestOutput
 	overlong bool   // the current line was cut off
@@ -52,7 +54,9 @@ type answered struct {
 	*Answer // nil until a line answers
 	// line is the number of the line that gave the answer. It becomes 0 once two lines have disagreed.
 	line int
-	flaw string // what is wrong with the first line that names the item but is no valid answer
+	// isLate says that the answer was read after the command was to stop, so it may be all that the command had by then.
+	isLate bool
+	flaw   string // what is wrong with the first line that names the item but is no valid answer
 	// counts are the costs that the item's latest line with counts has reported. They were spent even if that line's answer is flawed.
 	counts json.RawMessage
 }
@@ -132,6 +136,7 @@ func (a *answers) endLine() {
 	case item.Answer == nil:
 		item.Answer = answer
 		item.line = a.number
+		item.isLate = concurrent.Closed(a.stop)
 	case item.line > 0 && !answer.equals(item.Answer):
 		item.Answer = &Answer{Err: fmt.Errorf("the command printed different answers for the item, in lines %d and %d", item.line, a.number)}
 		item.line = 0
@@ -324,9 +329,10 @@ func (a *Answer) equals(b *Answer) bool {
 func (a *answers) collect(ended error) (map[string]Answer, error) {
 	all := make(map[string]Answer, len(a.items))
 	cutShort := false // the command failed after it had reported an item's counts, but no answer for it
+	_, wasStopped := errors.AsType[*StoppedError](ended)
 	for key, item := range a.items {
 		switch {
-		case item.Answer != nil:
+		case item.Answer != nil && !(wasStopped && item.isLate):
 			item.Counts = item.counts
 			all[key] = *item.Answer
 		// The command ended well, so the flaw is the cause. After a failure, the line was probably just cut short.

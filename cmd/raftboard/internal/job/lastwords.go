@@ -67,12 +67,14 @@ func (t *tail) words(mask Mask) string {
 }
 
 // addLastWords gives the error of Process.Wait the ends of both streams, because either may hold the cause.
-func addLastWords(ending error, stdout, stderr tail, mask Mask) {
+func addLastWords(ending error, stdout, stderr tail, log Log) {
 	switch e := ending.(type) {
 	case *ExitError:
-		e.Output = shareRoom(stdout.words(mask), stderr.words(mask), reasonBytes)
+		words := log.quote(stdout, stderr)
+		e.Output = shareRoom(words[0], words[1], reasonBytes)
 	case *StoppedError: // its message also names the time limit, so leave room for that
-		e.Output = shareRoom(stdout.words(mask), stderr.words(mask), reasonBytes-len("its time limit of 23h59m59s"))
+		words := log.quote(stdout, stderr)
+		e.Output = shareRoom(words[0], words[1], reasonBytes-len("its time limit of 23h59m59s"))
 	}
 }
 

@@ -113,7 +113,7 @@ func (r *Relay) Finish(process *Process, ending error) (err error) {
 		}
 		p.Close()
 	}
-	addLastWords(ending, r.stdout, r.stderr, r.Log.Mask)
+	addLastWords(ending, r.stdout, r.stderr, r.Log)
 	return err
 }
 

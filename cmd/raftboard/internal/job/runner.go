@@ -56,6 +56,20 @@ type Log struct {
 	Show           func(lines []byte) // for the worker's user: whole lines that are safe to show, in a buffer that is used again
 	Stdout, Stderr io.Writer          // for the board: the streams as they are
 	Mask           Mask               // for the output in errors
+	// IsPrivate says that no error may quote the output, because the board is not to have it. It is asked only after a failure.
+	IsPrivate func() bool
+}
+
+// quote returns the end of each stream for an error.
+func (l Log) quote(streams ...tail) []string {
+	words := make([]string, len(streams))
+	for i := range streams {
+		words[i] = streams[i].words(l.Mask)
+	}
+	if cmp.Or(words...) != "" && l.IsPrivate != nil && l.IsPrivate() {
+		clear(words)
+	}
+	return words
 }
 
 // stream is one output of a command that is no result.
@@ -98,10 +112,10 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	if err != nil {
 		_, _ = said.end.Write(stdout.data) // there is no result, so the error may quote the output
 	}
-	addLastWords(err, said.end, stderr.end, log.Mask)
+	addLastWords(err, said.end, stderr.end, log)
 	switch {
 	case r.RequireFinish && err == nil: // prefer stdout: an agent says there why it gave up, and some only log to stderr
-		return nil, &UnfinishedError{Output: cmp.Or(said.end.words(log.Mask), stderr.end.words(log.Mask))}
+		return nil, &UnfinishedError{Output: cmp.Or(log.quote(said.end, stderr.end)...)}
 	case stdout.tooLarge:
 		return nil, ErrTooLong
 	case err != nil:
@@ -111,15 +125,16 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 }
 
 // RunBatch is Run for a command that reads JSON Lines, and prints a line for each of the keys. The answers that it has printed count, no
-// matter how it ends. The error applies to the keys that got no answer, and is nil if there are none.
+// matter how it ends, except those that come after it was told to stop. The error applies to the keys that got no answer, and is nil if there are none.
 func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env []string, log Log) (map[string]Answer, error) {
 	stdout, stderr := newAnswers(keys, log), newStream(log.Show, log.Stderr)
+	stdout.stop = ctx.Done()
 	err := r.execute(ctx, lines, env, stdout, stderr)
 	stdout.endLine()
 	stderr.lines.flush()
 	// The output may be about any of the items, and whoever may read the reason of one need not be allowed to read the others.
 	if len(keys) == 1 {
-		addLastWords(err, stdout.others.end, stderr.end, log.Mask)
+		addLastWords(err, stdout.others.end, stderr.end, log)
 	} else if exit, exited := errors.AsType[*ExitError](err); exited {
 		exit.Output = "raftboard logs shows the output of its batch"
 	}

@@ -35,7 +35,7 @@ func TestTheReasonIsTheEndOfStderrAndSafeToShow(t *testing.T) {
 	}
 	e.lines.flush()
 	exit := &ExitError{}
-	addLastWords(exit, tail{}, e.end, nil)
+	addLastWords(exit, tail{}, e.end, Log{})
 	const last = `error: \u0007\u0000\xff\u001b[1`
 	if logged.String() != long+last {
 		t.Error("the log lost or changed text")
@@ -65,7 +65,7 @@ func TestNeitherStreamCrowdsTheOtherOutOfAReason(t *testing.T) {
 		_, _ = stderr.Write(bytes.Repeat([]byte("warning\n"), 10_000))
 	}
 	exit := &ExitError{}
-	addLastWords(exit, tail{end: append(stdout.end, "FATAL"...)}, stderr, nil)
+	addLastWords(exit, tail{end: append(stdout.end, "FATAL"...)}, stderr, Log{})
 	if len(exit.Output) > reasonBytes || !strings.Contains(exit.Output, "warning | stdout: …") || !strings.HasSuffix(exit.Output, "step | FATAL") {
 		t.Errorf("the reason is %q", exit.Output)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
+	"raftboard/client/queuetext"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
@@ -77,11 +78,8 @@ func (a *app) readAnswer(value cli.ValueFlags, args []string) ([]byte, error) {
 	}
 	if !value.Text {
 		raw = bytes.TrimSpace(raw)
-		switch string(bytes.ToLower(raw)) { // a job's "if answer:" would take the text "no" for an approval
-		case "yes", "y", "true":
-			return []byte("true"), nil
-		case "no", "n", "false":
-			return []byte("false"), nil
+		if choice := queuetext.YesOrNo(string(raw)); choice != nil {
+			return choice, nil
 		}
 		// A number that readers would get with other characters may be a version or a hash. Quotes are typed on purpose.
 		if _, err := (job.Form{}).Result(raw); errors.Is(err, job.ErrUnclear) && raw[0] != '"' {

@@ -1,6 +1,7 @@
 package work
 
 import (
+	"context"
 	"errors"
 
 	"raftboard/client"
@@ -11,7 +12,8 @@ const noLogsUsage = "keep no log of CMD's output on the board"
 
 // logOf sends a command's output to the log of an attempt.
 func (a *app) logOf(held *client.Lease, show func(lines []byte)) job.Log {
-	return job.Log{Show: show, Stdout: held.Stdout(), Stderr: held.Stderr(), Mask: a.g.Mask}
+	return job.Log{Show: show, Stdout: held.Stdout(), Stderr: held.Stderr(), Mask: a.g.Mask,
+		IsPrivate: func() bool { return !held.IsLogged(context.Background()) }}
 }
 
 // stillToLog is for a command that has ended its own attempt on the board. ended says how it did so, and ending is the error

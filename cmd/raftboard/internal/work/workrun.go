@@ -67,6 +67,8 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	aborted, stopLimit := limitDrain(ctx, interrupted, opts.DrainTimeout, display.sayLost)
 	opts.DrainTimeout = 0    // limitDrain enforces the timeout in the client's place
 	opts.FinishesKept = true // a job first stores the output that this machine has kept from an earlier attempt
+	// A command that is stopped gives a job.StoppedError, even if it exits with 0.
+	opts.FailsWhenStopped = true
 	opts.Abort = aborted.Done()
 	opts.OnProgress, opts.OnError = display.progress, display.trouble
 	opts.OnNotice, opts.Language = display.notice, wirepb.AdviceQuery_LANGUAGE_COMMAND_LINE
@@ -301,7 +303,7 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 }
 
 // overdue returns the failure of an attempt whose command was stopped at a time limit. It includes the command's last
-// output, because the board may keep no logs.
+// output, as the reason of any other failure does.
 func overdue(limit time.Duration, ending error) error {
 	if stopped, is := errors.AsType[*job.StoppedError](ending); is && stopped.Output != "" && limit > 0 {
 		return fmt.Errorf("%w of %v: %s", client.ErrTimeLimit, limit, stopped.Output)
