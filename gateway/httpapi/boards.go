@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 
 	"raftboard/client"
 	"raftboard/client/jsonform"
 	"raftboard/client/queuetext"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/inprocess"
 )
 
 func boardAdminRoutes() group {
@@ -30,7 +32,7 @@ func boardAdminRoutes() group {
 			handler: handle(deleteBoard), answer: "Result"},
 		{method: "GET", path: onBoard + "/settings", id: "getSettings", summary: "Get the limits and namespaces, in the form that PUT takes",
 			handler: handle(getSettings), answer: "...Settings settings_version:int"},
-		{method: "PUT", path: onBoard + "/settings", id: "replaceSettings", summary: "Replace the limits and namespaces",
+		{method: "PUT", path: onBoard + "/settings", id: "replaceSettings", summary: "Replace the limits and namespaces; a limit that is left out stays as it is, and 0 is its default",
 			handler: handle(replaceSettings), answer: "Result"},
 		{method: "POST", path: onBoard + "/namespaces", id: "addNamespace", summary: "Add one namespace, and keep the others",
 			handler: handle(addNamespace), answer: "pattern mode added:bool removed?:[string]"},
@@ -115,9 +117,32 @@ func replaceSettings(q *request, in *struct {
 	if err != nil {
 		return nil, err
 	}
+	if err := q.keepOmittedLimits(settings); err != nil {
+		return nil, err
+	}
 	return q.administer(func(ctx context.Context, board string) (*boardpb.Result, error) {
 		return q.caller.Client.SetBoard(ctx, board, settings, in.Version)
 	})
+}
+
+// keepOmittedLimits gives the limits that the request leaves out their present values. A default may be lower, and would drop history.
+func (q *request) keepOmittedLimits(settings *boardpb.BoardSettings) error {
+	got, _, err := q.board.Describe(inprocess.Patient(q.r.Context()), client.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	var sent map[string]json.RawMessage
+	if err := json.Unmarshal(q.body, &sent); err != nil {
+		return err
+	}
+	present := jsonform.EffectiveSettings(got.GetHead().GetSettings())
+	for _, limit := range jsonform.Limits() {
+		isOmitted := sent[limit.Name] == nil || string(sent[limit.Name]) == "null"
+		if value := limit.Get(present); isOmitted && value != limit.Default {
+			limit.Set(settings, value)
+		}
+	}
+	return nil
 }
 
 func closeBoard(q *request, _ *struct{}) (jsonform.Object, error) {

@@ -76,3 +76,14 @@ func TestSettingsTellNoLimitOfRoundsFromTheDefault(t *testing.T) {
 		c.call(200, "GET /settings", "").want(`{"max_rounds":0}`)
 	})
 }
+
+func TestALimitThatSettingsLeaveOutStaysAsItIs(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "PUT /settings", `{"settings_version":0,"history_versions":500,"any_file_rate":1}`)
+		c.call(200, "PUT /settings", `{"settings_version":0,"max_notes":7000}`)
+		c.call(200, "GET /settings", "").want(`{"history_versions":500,"any_file_rate":1,"max_notes":7000}`)
+		c.call(200, "PUT /settings", `{"settings_version":0,"any_file_rate":0}`)
+		c.call(200, "GET /settings", "").want(`{"history_versions":500,"any_file_rate":0}`)
+	})
+}

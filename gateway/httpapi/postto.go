@@ -15,7 +15,7 @@ import (
 // toQueue has the members of a post whose keys the node generates.
 type toQueue struct {
 	To            *string  `json:"to" doc:"Instead of key: a queue, such as emails. Each item gets a new key below it, which sorts by time."`
-	Call          string   `json:"call" doc:"With to and lease: a text that tells this post from the job's equal ones, such as its number. A later attempt that sends it with the same items gets the same keys, and posts nothing."`
+	Call          string   `json:"call" doc:"With to and lease: a text that tells this post from the job's equal ones, such as its number. Without it, the second equal post of an attempt is refused. A later attempt that repeats a post gets the same keys, and posts nothing."`
 	During        []string `json:"during" doc:"With call: the running steps of your job that may be making this post, if you cannot tell. An attempt that skips one of them is refused an equal post, which may or may not be a repeat."`
 	RepostRemoved bool     `json:"repost_removed" doc:"With call: post an item again if it was removed since an earlier attempt posted it."`
 }
@@ -59,12 +59,10 @@ func jobOf(held *lease.Handle, step string) *steps.PostingJob {
 	return &steps.PostingJob{Lease: held.Ref(), Loop: held.Loop, Step: func(context.Context) string { return step }}
 }
 
-// withCall returns the context for a post of a job. call is the name under which a later attempt repeats it, or "".
+// withCall returns the context for a post of a job. call tells it from the job's equal posts, and may be "".
 func withCall(ctx context.Context, job *steps.PostingJob, call string, during []string) context.Context {
-	if call != "" {
-		job.Call = func(context.Context, string) (string, error) { return call, nil }
-		job.During = during
-	}
+	job.Call = func(context.Context, string) (string, error) { return call, nil }
+	job.During, job.IsUnnumbered = during, call == ""
 	return steps.WithPostingJob(ctx, job)
 }
 

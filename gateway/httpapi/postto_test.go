@@ -122,3 +122,26 @@ func TestALaterAttemptGetsTheKeysOfItsEarlierPosts(t *testing.T) {
 		}
 	})
 }
+
+func TestALaterAttemptPostsNothingTwiceWithoutACall(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /items", `{"key":"claims/parent","value":1}`)
+		const one, two = `{"to":"claims/q","value":1}`, `{"to":"claims/q","value":2}`
+		var keys []string
+		for _, attempt := range []string{"first", "second"} {
+			lease := c.call(200, "POST /claims", `{"key":"claims/parent"}`).text("lease")
+			post := "POST /items?lease=" + lease
+			key := c.call(200, post, one, "Idempotency-Key: "+attempt).text("key")
+			keys = append(keys, key+" "+c.call(200, post, two).text("key"))
+			c.call(200, post, one, "Idempotency-Key: "+attempt).want(`{"key":"` + key + `"}`)
+			// Nothing tells an equal post from a request that was sent again.
+			c.call(400, post, one).want(`{"field":"call"}`)
+			c.call(400, post, two).want(`{"field":"call"}`)
+			c.call(200, "POST /items/release", `{"key":"claims/parent"}`)
+		}
+		if keys[0] != keys[1] {
+			t.Errorf("the attempts got the keys %q", keys)
+		}
+	})
+}

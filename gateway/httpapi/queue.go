@@ -27,7 +27,7 @@ func queueRoutes() group {
 			handler: handle(postAndAwait), posts: true, answer: "...AwaitedResult ...Result rows:int posted:int existing:int different:int restored?:int keys?:[string]"},
 		{method: "POST", path: onBoard + "/items/release", id: "releaseItems", summary: "Take items from their holders",
 			handler: handle(releaseItems), answer: requeued},
-		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the items of a status back into the queue; without a status, end delays",
+		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the parked items back into the queue, or those of another status",
 			handler: handle(retryItems), answer: requeued + " held?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string] withdrawn?:int hint?"},
 		{method: "POST", path: onBoard + "/items/cancel", id: "cancelItems", summary: "Withdraw unfinished items, and stop their holders",
 			handler: handle(cancelItems), answer: steered + " children?:int children_left?:int children_left_keys?:[string] children_unknown?:bool"},

@@ -64,7 +64,7 @@ func TestARetriedBulkReleaseSparesNewHolders(t *testing.T) {
 		c.call(200, "POST /items/release", two, "Idempotency-Key: k").want(`{"count":2,"replayed":true}`)
 		ann.call(200, "POST /claims", `{"keys":["claims/a","claims/b"]}`)
 		c.call(200, "POST /items/release", two, "Idempotency-Key: k")
-		c.call(400, "POST /items/retry", two, "Idempotency-Key: k").want(`{"code":"request_id_reused"}`)
+		c.call(400, "POST /items/release", `{"pattern":"claims/b*","expect":2}`, "Idempotency-Key: k").want(`{"code":"request_id_reused"}`)
 		c.call(200, "GET /claims", "").want(`{"claims":[{"lease":null},{"lease":null},{"lease":"~other"}]}`)
 	})
 }

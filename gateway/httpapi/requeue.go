@@ -18,7 +18,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// This file takes items from their holders, or ends their delays: one by its key, or all that match a filter. A filter
+// This file takes items from their holders: one by its key, or all that match a filter. A filter
 // takes one command for each item, so its caller must say how many items it expects.
 
 // requeueAtOnce is how many commands of one request are in flight, so that they share commits.
@@ -69,31 +69,6 @@ func releaseItems(q *request, in *struct {
 
 // A requeueCommand makes the command for one item.
 type requeueCommand func(key string, generation *uint64) *boardpb.Command
-
-// addStatus is a hint for a caller who expects POST /items/retry to do what the command retry does.
-const addStatus = `without a status, this route only ends delays; to retry parked, cancelled or done items, add "status":["parked"] or another status`
-
-// endDelays serves POST /items/retry without a status. It adds the hint addStatus wherever the caller may have meant other items.
-func endDelays(q *request, in itemSelection) (jsonform.Object, error) {
-	o, err := in.requeue(q, "delayed", func(key string, generation *uint64) *boardpb.Command {
-		return &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: key, IfGeneration: generation, Delayed: true}}}
-	})
-	if err == nil {
-		if in.DryRun || in.Expect != nil && *in.Expect == 0 {
-			o.Add("hint", addStatus)
-		}
-		return o, nil
-	}
-	if res := endedOtherwise(err); res != nil {
-		res.Hint = addStatus
-		return nil, refuse(res)
-	}
-	if res := proto.CloneOf(resultOf(err)); res.Field == "expect" {
-		res.Hint += "; " + addStatus
-		return nil, refuse(res)
-	}
-	return nil, err
-}
 
 // requeue sends a command for each selected item that is in the given state.
 func (in itemSelection) requeue(q *request, state string, command requeueCommand) (jsonform.Object, error) {

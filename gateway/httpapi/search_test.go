@@ -34,10 +34,10 @@ func TestSearchFindsByTextStatusAndHolder(t *testing.T) {
 		c.call(400, "GET /search?text="+strings.Repeat("x", 257), "")
 		c.call(400, "GET /search?oldest_first=true", "")
 		c.call(200, "POST /items/release", `{"pattern":"claims/*","stalled":true,"expect":1}`)
-		c.call(200, "POST /items/retry", `{"pattern":"claims/*","text":"4","expect":1}`)
+		c.call(200, "POST /items/retry", `{"pattern":"claims/*","text":"4","expect":1,"status":"delayed"}`)
 		c.call(200, "GET /counts", "").want(`{"queues":[{"ready":2,"held":1,"delayed":0,"parked":1},{"ready":0}]}`)
 		c.call(200, "POST /claims", `{"key":"claims/d"}`).want(`{"attempt":2}`)
-		c.call(409, "POST /items/retry", `{"key":"claims/c"}`)
+		c.call(400, "POST /items/retry", `{"pattern":"claims/*","expect":1}`)
 		c.call(200, "POST /fork", `{"to":"copy"}`)
 		c.call(200, "GET /v1/boards/copy/search?status=parked", "").want(`{"matches":[{"key":"claims/c"}]}`)
 	})
@@ -51,6 +51,9 @@ func TestAnActionOnAnOlderGenerationChangesNothing(t *testing.T) {
 			c.call(200, "POST /items", key+`,"value":1}`)
 			c.call(200, c.call(200, "POST /claims", key+"}").leaseRoute("release"), "{}")
 			c.call(200, c.call(200, "POST /claims", key+"}").leaseRoute(step[0]), step[1])
+			if action == "retry" {
+				key += `,"status":"delayed"`
+			}
 			for range 2 {
 				c.call(409, "POST /items/"+action, key+`,"if_generation":1}`, "Idempotency-Key: "+action).want(`{"message":"~generation 2"}`)
 			}

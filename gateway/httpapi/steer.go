@@ -42,28 +42,23 @@ func cancelItems(q *request, in *struct {
 	})
 }
 
-// retryItems puts the items of a status back into the queue. If the request has no status and none of the
-// other options but note, it merely ends delays.
+// retryItems puts the parked items back into the queue, or those of another status.
 func retryItems(q *request, in *struct {
 	steeredItems
-	Note       string `json:"note" doc:"The next claimant is told this. It needs a status."`
-	Dependents bool   `json:"dependents,omitempty" doc:"Also redo the done and held items that used a result which is or was sent back. The default status is then parked."`
+	Note       string `json:"note" doc:"The next claimant is told this."`
+	Dependents bool   `json:"dependents,omitempty" doc:"Also redo the done and held items that used a result which is or was sent back."`
 	Afresh     bool   `json:"forget_steps,omitempty" doc:"Drop the stored steps of the items, so that they run all again. Without a status, this takes the parked items and those that wait."`
 	Outdated   bool   `json:"outdated,omitempty" doc:"Instead of a status: redo the outdated items, and the outdated ones that they were made from."`
 	FromStep   string `json:"from_step,omitempty" doc:"Make the job of one key forget the step or wait of this name, and all that came after it. It needs no status."`
 }) (jsonform.Object, error) {
 	needsNoStatus := in.Afresh || in.Outdated || in.FromStep != ""
-	// The form that only ends delays has none of these.
-	needsStatus := in.Note != "" || in.Keys != nil || in.usesList()
-	if in.Dependents && !needsNoStatus && in.Status == nil {
-		in.Status = oneOrMore{"parked"}
-	}
 	switch {
 	case in.Status == nil && needsNoStatus:
-	case in.Status == nil && needsStatus:
-		return nil, badRequest("status", addStatus, "note, keys, list and if_match need a status")
+	// In 0.6.0 this request ended delays. It must not retry the parked items instead, if their number happens to match.
+	case in.Status == nil && in.Expect != nil && !in.Dependents:
+		return nil, badRequest("status", `add "status":"parked", or "status":"delayed" to end delays`, "expect needs a status")
 	case in.Status == nil:
-		return endDelays(q, in.itemSelection)
+		in.Status = oneOrMore{"parked"}
 	case slices.Contains(in.Status, "stalled"):
 		return nil, badRequest("status", "use one of: parked, cancelled, done, delayed, retrying", "a retry cannot take stalled items")
 	}
@@ -78,13 +73,13 @@ func retryItems(q *request, in *struct {
 		res.Hint = fmt.Sprintf(`to retry it all the same, send "status":%q`, res.Field)
 		return nil, refuse(res)
 	}
-	return append(o, jsonform.Obj("count", o.Get("changed"))...), err // the answer without a status has count too
+	return append(o, jsonform.Obj("count", o.Get("changed"))...), err // as in the answer of a release
 }
 
-// endedOtherwise returns a copy of the refusal in err if it says that the item is parked, cancelled or done.
+// endedOtherwise returns a copy of the refusal in err if it says that the item is parked, cancelled, done or delayed.
 // A retry that named that status would take the item. For any other error it returns nil.
 func endedOtherwise(err error) *boardpb.Result {
-	if !errors.Is(err, client.ErrWrongState) || !slices.Contains([]string{"parked", "cancelled", "done"}, resultOf(err).Field) {
+	if !errors.Is(err, client.ErrWrongState) || !slices.Contains([]string{"parked", "cancelled", "done", "delayed"}, resultOf(err).Field) {
 		return nil
 	}
 	return proto.CloneOf(resultOf(err))
@@ -193,8 +188,6 @@ func (in steeredItems) derivedStatus() bool {
 func (in steeredItems) searches() bool {
 	return in.Text != "" || in.Holder != "" || in.Failure != "" || in.derivedStatus()
 }
-
-func (in steeredItems) usesList() bool { return in.List || in.IfMatch != nil }
 
 // guardsEffects reports whether the request must not reach other items than it names. Only a retry could.
 func (in steeredItems) guardsEffects(q *request) bool {

@@ -87,15 +87,11 @@ func TestAHolderLearnsOfACancelOrATimeLimitWithoutACommit(t *testing.T) {
 	})
 }
 
-func TestRetryNeedsAStatusToDoMoreThanEndDelays(t *testing.T) {
+func TestRetryTakesTheItemsOfItsStatus(t *testing.T) {
 	t.Parallel()
 	run(t, func(t *testing.T, c *session) {
 		c.post("a", "b")
 		c.park("a", "broken")
-		for body, status := range map[string]int{`{"key":"claims/a"}`: 409, `{"pattern":"claims/*"}`: 400, `{"key":"claims/a","note":"x"}`: 400,
-			`{"pattern":"claims/*","dry_run":true}`: 200} {
-			c.call(status, "POST /items/retry", body).want(`{"hint":"~\"status\":[\"parked\"]"}`)
-		}
 		c.call(200, "POST /items/retry", `{"pattern":"claims/*","status":"parked"}`).want(`{"changed":1,"count":1}`)
 		c.call(200, c.call(200, "POST /claims", `{"key":"claims/b"}`).leaseRoute("complete"), `{"result":2}`)
 		c.call(409, "POST /items/retry", `{"key":"claims/b","status":["parked"]}`).want(`{"code":"wrong_state","field":"done","hint":"~\"status\":\"done\""}`)
@@ -309,5 +305,21 @@ func TestARuleShowsEstimatesApartFromReports(t *testing.T) {
 		c.call(200, "GET /queues", "").want(`{"rules":[{"budgets":[{"per_job":1,"reserved":1,"spent":0}]}]}`)
 		time.Sleep(30 * time.Second)
 		c.call(200, "GET /queues", "").want(`{"rules":[{"budgets":[{"reserved":0,"spent":1,"reported":0,"estimated":1,"unreported":0}]}]}`)
+	})
+}
+
+func TestARetryWithoutAStatusTakesTheParkedItems(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		for _, key := range []string{"claims/a", "claims/b"} {
+			c.call(200, "POST /items", `{"key":"`+key+`","value":1}`)
+			lease := c.call(200, "POST /claims", `{"key":"`+key+`"}`).text("lease")
+			c.call(200, "POST /claims/"+lease+"/fail", `{"reason":"bad","park":true}`)
+		}
+		c.call(200, "POST /items", `{"key":"claims/later","value":1,"delay_ms":3600000}`)
+		c.call(200, "POST /items/retry", `{"pattern":"claims/*","dry_run":true}`).want(`{"count":2}`)
+		c.call(200, "POST /items/retry", `{"key":"claims/a","note":"again"}`).want(`{"changed":1}`)
+		c.call(200, "POST /items/retry", `{"pattern":"claims/*"}`).want(`{"changed":1}`)
+		c.call(409, "POST /items/retry", `{"key":"claims/later"}`).want(`{"hint":"~\"status\":\"delayed\""}`)
 	})
 }

@@ -198,3 +198,16 @@ def test_any_key_needs_no_namespaces(any_key_url):
         for queue in "emails", "sms", "faxes":
             board.post_to(queue, 1)
             assert board.work(queue, str, until_empty=True).done == 1
+
+
+def test_equal_children_with_their_own_idempotency_keys_are_posted_once_each(board):
+    def job(lease):
+        keys.append([board.post_to("claims/samples", 1, child=True, idempotency_key=key) for key in "ab"])
+        if lease.attempt == 1:
+            raise RuntimeError("once more")
+
+    keys = []
+    board.post("claims/parent", 0)
+    board.work("claims/parent", job, until_empty=True, retry_after=0)
+    assert keys[0] == keys[1]
+    assert len(set(keys[0])) == 2

@@ -129,9 +129,10 @@ class PostCalls(ResultWaitCalls):
             body["attachments"] = files
         # `call` is a name by which the board recognizes this post when a later attempt of the job repeats it.
         if idempotency_key:
-            # The caller's key makes such a name needless. But the key may come from an earlier post that got no answer.
+            # The caller's key serves as that name. But the key may come from an earlier post that got no answer.
             # The request must then be the same as before, with that post's lease and call.
-            handle, call = session.unanswered_posts.get(idempotency_key, (job.handle if needs_lease else "", None))
+            own = (job.handle, idempotency_key if name is None else None) if needs_lease and job.handle else ("", None)
+            handle, call = session.unanswered_posts.get(idempotency_key, own)
             during = None  # It was recorded with that post.
         else:
             handle = job.handle

@@ -120,7 +120,7 @@ class SteeringCalls(Client):
             status = None
         needs_no_status = forget_steps or outdated or from_step
         if status is None and not needs_no_status:
-            status = "parked"  # Without a status, the route only ends delays.
+            status = "parked"  # Without a status, a node of 0.6.0 only ends delays.
         body = given(note=note or None, dependents=dependents or None, forget_steps=forget_steps or None)
         body |= given(outdated=outdated or None, from_step=from_step)
         return await self._steer("retry", items, status, dry_run, idempotency_key, body)
