@@ -131,6 +131,20 @@ export function parentTests() {
     await see(page, "3 questions of jobs");
   });
 
+  test("waiting: a typed no is a refusal", async (t) => {
+    const { url, call } = await devNode(t);
+    const answers = Object.entries({ "No.": false, " false": false, YES: true, "no more than 10": "no more than 10" });
+    const questions = answers.map((_, i) => ({ key: `claims/ask/q${i}`, value: "Pay?", for: "ann" }));
+    await suspend(call, "claims/report", questions, { name: "approval" });
+    const page = await open(t, `${url}/ui/`, "");
+    for (const [i, [words, expected]] of answers.entries()) {
+      await button(page, `Answer in words to ${questions[i].key}`).click();
+      await page.getByLabel("Your answer").fill(words);
+      await confirm(page, `Answered ${questions[i].key} as ann.`);
+      assert.equal((await call("waits/claims/report?name=approval")).items[i].result, expected);
+    }
+  });
+
   test("waiting: with tokens, only the person asked answers, and no worker is asked", async (t) => {
     const { call, status } = await newBoard("approvals");
     // More than a page of a worker's items come before the question, and ann runs a worker for other items too.

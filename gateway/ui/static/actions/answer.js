@@ -42,6 +42,11 @@ async function answer({ key, for: person }, shown, value, session, write) {
   return message ? `Answered ${key} as ${person}, but ${message}.` : `Answered ${key} as ${person}.`;
 }
 
+const CHOICES = new Map(Object.entries({ yes: true, y: true, true: true, no: false, n: false, false: false }));
+
+/** A job's `if answer:` would take the text "no" for an approval. The rule is that of YesOrNo in client/queuetext. @param {string} words */
+const valueOfWords = (words) => CHOICES.get(words.trim().toLowerCase().replace(/[.!]+$/, "")) ?? words;
+
 /**
  * A button that answers with `choice`, which is true for Yes and false for No. Without a choice, the user types the answer.
  * @param {AwaitedRow} row @param {Asking} asking @param {string} label @param {boolean} [choice]
@@ -53,9 +58,9 @@ function answerAction(row, asking, label, choice) {
     title: inWords ? "Answer in words" : `Answer ${label}?`,
     verb: inWords ? "Send the answer" : `Answer ${label}`,
     body: html`${questionText(shown)}
-      ${facts({ Item: row.key, "You answer as": row.for, "The job gets": inWords ? "your text, as a string" : String(choice) })}
+      ${facts({ Item: row.key, "You answer as": row.for, "The job gets": inWords ? "your text; a bare yes or no as true or false" : String(choice) })}
       ${inWords && html`<label>Your answer<textarea class="prose" name="answer" rows="3" required /></label>`}`,
-    run: (form, write) => answer(row, shown, choice ?? form.get("answer"), session, write),
+    run: (form, write) => answer(row, shown, choice ?? valueOfWords(String(form.get("answer"))), session, write),
     // A second click must not say Yes to a question that has only just appeared, so only typed words are worth keeping.
     again: inWords ? () => freshDialog(session, shown) : undefined,
   });
