@@ -30,7 +30,7 @@ type scenario struct {
 	relayed bool   // one node without TLS behind a relay, in place of a secured cluster
 	trouble func(*stage)
 
-	style      string // how the job writes its steps: plain, blocking, objects or one-name
+	style      string // how the job writes its steps: plain, blocking, objects, one-name, or breaks-off to return a part when stopped
 	quickItems int    // that the worker finishes beforehand
 	oneAddress bool   // the workers are told only of the first node
 
@@ -67,6 +67,10 @@ func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
 		},
 		{name: "one name for all steps", at: "1", style: "one-name", calls: "1", attempts: 1, status: parked, reason: "its own name"},
 		{name: "deadline for draining", at: "4", options: "DRAIN_TIMEOUT=1", trouble: outlastDraining, calls: "1 2 3 4", attempts: 1, status: ready, drains: true},
+		{
+			name: "job returns a part when stopped", at: "4", style: "breaks-off", options: "DRAIN_TIMEOUT=1", trouble: outlastDraining,
+			calls: "1 2 3 4", attempts: 1, status: ready, drains: true,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

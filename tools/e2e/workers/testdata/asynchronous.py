@@ -1,5 +1,6 @@
 import asyncio
 import sys
+from contextlib import suppress
 
 from blocking import Answer, accept, ask, ask_for_object, options, pay
 
@@ -25,6 +26,11 @@ async def job(lease):
             await lease.step(n, asyncio.to_thread, pay, lease, f"{url}/{n}")
             await asyncio.to_thread(ask, f"{url}/after-{n}")
         return "paid"
+    if style == "breaks-off":
+        with suppress(asyncio.CancelledError):
+            for n in "123456":
+                await step(lease, style, n, f"{url}/{n}")
+        return "a part"
     answers = [await step(lease, style, n, f"{url}/{n}") for n in "123456"]
     return await asyncio.to_thread(ask, f"{url}/result?{''.join(answers)}")
 

@@ -58,6 +58,8 @@ def job(lease):
             lease.step(n, pay, lease, f"{url}/{n}")
             ask(f"{url}/after-{n}")
         return "paid"
+    if style == "breaks-off":
+        return [ask(f"{url}/{n}") for n in "123456" if not lease.lost]
     if style == "objects":
         answers = [lease.step(n, ask_for_object, f"{url}/{n}", returns=Answer).text for n in "123456"]
     else:

@@ -3,6 +3,7 @@ read -r style url
 [ "$style" != quick ] || exec echo quick
 
 case $style in
+breaks-off) trap 'echo a part; exit 0' TERM ;;
 one-call)
   answer=$(curl -fsS "$url/ask")
   echo "$answer"

@@ -69,6 +69,9 @@ func run(ctx context.Context, job *typed.Job[string]) (any, error) {
 	answers := ""
 	for _, n := range "123456" {
 		answer, err := step(ctx, job, style, string(n), url+"/"+string(n))
+		if style == "breaks-off" && ctx.Err() != nil {
+			return "a part", nil
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -54,7 +54,12 @@ async function run(job) {
   if (style === "one-call") return accept(await ask(job, `${url}/ask`));
   if (style === "paid") return payInSteps(job, url);
   let answers = "";
-  for (const n of "123456") answers += await step(job, style, n, `${url}/${n}`);
+  try {
+    for (const n of "123456") answers += await step(job, style, n, `${url}/${n}`);
+  } catch (error) {
+    if (style === "breaks-off" && job.signal.aborted) return "a part";
+    throw error;
+  }
   return ask(job, `${url}/result?${answers}`);
 }
 
