@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 
 	"raftboard/client/worker/steps"
 )
@@ -14,20 +13,37 @@ import (
 
 // runningJobs has the ids in the labels of the jobs that a client's workers run now.
 type runningJobs struct {
-	count atomic.Int64
-	ids   sync.Map
+	mu  sync.Mutex
+	ids map[string]bool
 }
 
 // enter marks the calling goroutine, and those that it starts from now on, as those of a job.
 func (r *runningJobs) enter(ctx context.Context) (leave func()) {
 	id, unlabel := steps.EnterJob(ctx)
-	r.ids.Store(id, true)
-	r.count.Add(1)
-	return func() {
-		r.count.Add(-1)
-		r.ids.Delete(id)
-		unlabel()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ids == nil {
+		r.ids = map[string]bool{}
 	}
+	r.ids[id] = true
+	return func() {
+		unlabel()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.ids, id)
+	}
+}
+
+func (r *runningJobs) isEmpty() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.ids) == 0
+}
+
+func (r *runningJobs) has(id string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.ids[id]
 }
 
 // isCalledByJob tells whether the caller's goroutine comes from a job that still runs.
@@ -35,11 +51,8 @@ func (c *Client) isCalledByJob() bool {
 	if c.parent != nil { // c is the client of a scoped job
 		return c.parent.isCalledByJob()
 	}
-	if c.running.count.Load() == 0 { // this spares most posts a stack trace
-		return false
-	}
-	_, runs := c.running.ids.Load(steps.JobOfCaller())
-	return runs
+	// The first test spares most posts a stack trace.
+	return !c.running.isEmpty() && c.running.has(steps.JobOfCaller())
 }
 
 // outsideJobKey holds the lease of the job that OutsideJob has set aside, which may be nil.

@@ -202,7 +202,7 @@ def test_any_key_needs_no_namespaces(any_key_url):
 
 def test_equal_children_with_their_own_idempotency_keys_are_posted_once_each(board):
     def job(lease):
-        keys.append([board.post_to("claims/samples", 1, child=True, idempotency_key=key) for key in "ab"])
+        keys.append([lease.board.post_to("claims/samples", 1, child=True, idempotency_key=key) for key in "ab"])
         if lease.attempt == 1:
             raise RuntimeError("once more")
 
