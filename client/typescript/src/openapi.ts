@@ -277,6 +277,7 @@ export type Claim = {
   ttl_ms?: number;
   unmet_needs?: number;
   wait?: string;
+  waits_for_room?: boolean;
 };
 
 export type Conversation = {
@@ -875,6 +876,7 @@ export type Lease = {
   ttl_ms?: number;
   unmet_needs?: number;
   wait?: string;
+  waits_for_room?: boolean;
 };
 
 export type LeaseRef = {
@@ -1971,7 +1973,9 @@ export type Withdrawn = {
   moot_done: number;
   moot_cancelled: number;
   outdated_jobs: number;
+  erased?: number;
   remedy?: string;
+  without_input?: number;
 };
 
 export type Worker = {
