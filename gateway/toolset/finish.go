@@ -227,14 +227,14 @@ func citationWarning(res *boardpb.Result) string {
 }
 
 // partialKey returns a key of the agent's own for partial work on an item, such as
-// results/ann/claims/a. On a board without a place for that, it returns the item's key.
+// results/ann/claims/a. If the board has no place for that within the agent's reach, it returns the item's key.
 func (a *Agent) partialKey(ctx context.Context, item string) (string, error) {
 	principal := a.startPrincipal(ctx)
-	settings, err := a.settings(ctx)
+	settings, keys, err := a.Reach(ctx)
 	for _, ns := range settings.GetNamespaces() {
 		if prefix, fits := strings.CutSuffix(ns.Pattern, "*/**"); fits && ns.Mode == boardpb.Mode_MODE_OWNED && !strings.Contains(prefix, "*") {
 			me, err := principal()
-			if key := prefix + me + "/" + item; err != nil || a.reaches(key) {
+			if key := prefix + me + "/" + item; err != nil || len(keynames.Within(key, keys)) > 0 {
 				return key, err
 			}
 		}

@@ -2,10 +2,8 @@ package toolset
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
-	"raftboard/client/keynames"
 	"raftboard/client/tooldef"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/gateway/lease"
@@ -21,11 +19,6 @@ func (a *Agent) Confine(job *boardpb.JobRights) {
 	}
 	a.Job, a.Item = job, &lease.Handle{Incarnation: job.Incarnation, Loop: job.Loop, Key: job.Key, Generation: job.Generation}
 	a.Loop, a.Agent, a.Renew = job.Loop, "", false // the worker renews its loop
-}
-
-// reaches tells whether the agent's job, if it has one, may use a key.
-func (a *Agent) reaches(key string) bool {
-	return a.Job == nil || slices.ContainsFunc(a.Job.Keys, func(pattern string) bool { return keynames.Match(pattern, key) })
 }
 
 // ForJob returns the set as it is offered to a caller with the credential of a job, which may be nil. endsItem says that the
