@@ -28,6 +28,7 @@ func TestEachHostWithWhatMCPConfigPrints(t *testing.T) {
 		{"http-hook", chosen("claude-code"), keepsOffLockedFiles(overHTTP, atTheTop)},
 		{"http-hook-subdirectory", chosen("claude-code"), keepsOffLockedFiles(overHTTP, inASubdirectory)},
 		{"http-hook-worktree", chosen("claude-code"), keepsOffLockedFiles(overHTTP, inAWorktree)},
+		{"http-hook-outage", chosen("claude-code"), warnsOfAnUncheckedEdit},
 		{"logout", chosen(), startsAfterALogout},
 		{"sandbox", chosen("codex"), explainsTheSandbox},
 	} {

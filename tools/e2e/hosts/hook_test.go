@@ -46,3 +46,14 @@ func editsBesideALock(w *world, flags string, how start) {
 	s.run("cd " + how.dir + " && " + command + ",Edit,Write" + how.flags)
 	s.expect("cd "+how.top+" && test ! -e src/new && cat "+how.dir+"/mine.txt src/old.txt", `\Amine\nafter the unlock\n\z`)
 }
+
+// Nothing listens at the hook's address, because the tests have a network of their own.
+func warnsOfAnUncheckedEdit(w *world, host string) {
+	s := w.newSeat().signIn(w.board, "worker")
+	s.useModel(host, func(a *agent) {
+		a.expect(a.hostTool("Write", object{"file_path": filepath.Join(s.dir, "a.txt"), "content": "a\n"}), `could not check whether somebody has locked`)
+	})
+	s.configure(host, "--hook --agent ann --url https://127.0.0.1:9")
+	s.run(s.configure(host, "") + ",Write")
+	s.expect("cat a.txt", `\Aa\n\z`)
+}

@@ -3,8 +3,12 @@ package mcpconfig
 import (
 	"fmt"
 	"net/url"
+	"runtime"
 	"slices"
 	"strings"
+
+	"raftboard/client/jsonform"
+	"raftboard/gateway/toolset"
 )
 
 const (
@@ -22,13 +26,16 @@ const hookTool = "claude_code_hook"
 // process of the session.
 func Hooks(s Server) Config {
 	// With the default timeout, a node that hangs would stop the agent for ten minutes.
-	news, edit := bridgeHook(10), bridgeHook(10)
+	news, edit := bridgeHook(10), []object{bridgeHook(10)}
 	if s.URL != "" {
-		news, edit = httpHook(s, 6), httpHook(s, 10)
+		news, edit = httpHook(s, 6), []object{httpHook(s, 10)}
+		if hasShell := runtime.GOOS != "windows"; hasShell {
+			edit = append(edit, outageHook(s, 10))
+		}
 	}
 	always := []object{{"hooks": []object{news}}}
 	events := plain(object{"UserPromptSubmit": always, "PostToolBatch": always,
-		"PreToolUse": []object{{"matcher": "Edit|Write|MultiEdit|NotebookEdit", "hooks": []object{edit}}}})
+		"PreToolUse": []object{{"matcher": "Edit|Write|MultiEdit|NotebookEdit", "hooks": edit}}})
 	return Config{
 		syntax:      jsonSyntax{},
 		document:    object{"hooks": events},
@@ -61,6 +68,20 @@ func httpHook(s Server, timeoutSeconds int) object {
 		hook["allowedEnvVars"] = []string{tokenVariable}
 	}
 	return hook
+}
+
+// outageMark ends the command of outageHook, so that a merge can tell it from the user's own hooks.
+const outageMark = " # raftboard: warn if no node answers"
+
+// outageHook warns of an edit while no node answers. Claude Code tells the model nothing of an HTTP hook that fails, and only a
+// program on the agent's machine can speak then. It sends no token and reads only the status, so it need not check the certificate.
+func outageHook(s Server, timeoutSeconds int) object {
+	node, _, _ := strings.Cut(s.URL, "/v1/boards/")
+	const oneLine = true
+	warning := jsonform.AppendJSON(nil, toolset.HookEvent{Name: "PreToolUse"}.Unchecked("curl reached no node"), oneLine)
+	quote := func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
+	command := fmt.Sprintf("curl -gks -m 6 -o /dev/null -w '%%{http_code}' %s | grep -q '^[234]' || printf %%s %s", quote(node+"/ui/"), quote(string(warning)))
+	return object{"type": "command", "command": command + outageMark, "timeout": timeoutSeconds}
 }
 
 // combineHooks puts the new hooks in the place of raftboard's earlier ones, and keeps all others.
@@ -118,6 +139,7 @@ func MentionsHook(text string) bool {
 func isOurHook(value any) bool {
 	hook, _ := value.(object)
 	address, _ := hook["url"].(string)
-	return hook["server"] == serverName && hook["tool"] == hookTool ||
+	command, _ := hook["command"].(string)
+	return hook["server"] == serverName && hook["tool"] == hookTool || strings.HasSuffix(command, outageMark) ||
 		strings.Contains(address, "/v1/boards/") && strings.HasSuffix(address, "/hooks/claude-code")
 }
