@@ -9,8 +9,10 @@ import (
 
 // Standings shows the support for each topic that is discussed on a desk, which is a channel of the transcript.
 func Standings(rev uint64, got *wirepb.StandingsAnswer) Object {
-	return Obj("rev", rev, "at", got.GetAt(), "consensus", EnumWord(got.GetConsensus().String(), "CONSENSUS_"),
+	o := Obj("rev", rev, "at", got.GetAt(), "consensus", EnumWord(got.GetConsensus().String(), "CONSENSUS_"),
 		"carried", got.GetCarried(), "standings", Each(got.GetStandings(), standingObject))
+	o.AddSet("uncounted_through", got.GetUncountedThrough())
+	return o
 }
 
 func standingObject(s *wirepb.Standing) Object {

@@ -43,6 +43,7 @@ type Room struct {
 	Said  []Said
 	Turns []Turn // in the order of their first message
 
+	first  uint64         // the oldest message
 	turnOf map[string]int // by agent, its place in Turns
 }
 
@@ -53,6 +54,53 @@ func Listen(b *state.Board, desk string, at, window uint64) (room Room, r *board
 	if r := firstRefused(board.CheckDesk(desk), checkWindow(window)); r != nil {
 		return room, r
 	}
+	return listen(b, desk, at, window)
+}
+
+// ListenSince is Listen with a window that reaches back to the message after, 0 being the start of the desk. The window ends
+// earlier where archiving has removed a message, because an older vote might have lost the objection to it. It is never shorter
+// than that of DefaultQuorum.
+func ListenSince(b *state.Board, desk string, at, after uint64) (room Room, r *boardpb.Result) {
+	if r := board.CheckDesk(desk); r != nil {
+		return room, r
+	}
+	after = max(after, b.LastRemoved(state.DeskOf(desk), after, cmp.Or(at, math.MaxUint64)))
+	messages := uint64(0)
+	b.Chat(state.DeskOf(desk), endingWith(at), func(p *boardpb.Posted) bool {
+		isLater := p.Message.Sequence > after
+		if isLater && b.Shows(p) {
+			messages++
+		}
+		return isLater
+	})
+	return listen(b, desk, at, max(messages, DefaultQuorum().Window+1)-1) // a window does not count the newest message
+}
+
+// endingWith returns the bound below which a scan gets the messages up to at. For both, 0 stands for the newest.
+func endingWith(at uint64) (before uint64) {
+	if at == 0 {
+		return 0
+	}
+	return at + 1
+}
+
+// LastUnheard returns the newest message before a room that has an agent's vote, or may have had one before it was archived. It is
+// 0 if the room has all votes of its desk.
+func LastUnheard(b *state.Board, desk string, room Room) uint64 {
+	if room.first == 0 {
+		return 0
+	}
+	last := b.LastRemoved(state.DeskOf(desk), 0, room.first)
+	b.Chat(state.DeskOf(desk), room.first, func(p *boardpb.Posted) bool {
+		if b.Shows(p) && isAgent(p.Message) && len(p.Sidecar.GetTraces()) > 0 {
+			last = max(last, p.Message.Sequence)
+		}
+		return p.Message.Sequence > last
+	})
+	return last
+}
+
+func listen(b *state.Board, desk string, at, window uint64) (room Room, r *boardpb.Result) {
 	if b.RemovalOf(at).GetMessage().GetDesk() == state.DeskOf(desk) {
 		return room, reachesArchive(at, hintLater)
 	}
@@ -62,11 +110,7 @@ func Listen(b *state.Board, desk string, at, window uint64) (room Room, r *board
 	}
 	most := window + 1
 	var rows []*boardpb.Posted
-	before := at
-	if at > 0 {
-		before++
-	}
-	b.Chat(state.DeskOf(desk), before, func(p *boardpb.Posted) bool {
+	b.Chat(state.DeskOf(desk), endingWith(at), func(p *boardpb.Posted) bool {
 		if b.Shows(p) {
 			rows = append(rows, p)
 		}
@@ -81,7 +125,7 @@ func Listen(b *state.Board, desk string, at, window uint64) (room Room, r *board
 		if isAgent(m) {
 			room.count(m.Author.GetId())
 		}
-		room.At = m.Sequence
+		room.first, room.At = cmp.Or(room.first, m.Sequence), m.Sequence
 	}
 	room.Said = append(room.Said, takenBack(b, room)...)
 	if len(rows) > 0 && b.Invalidations() > 0 && !invalidatedMessagesStand(b) {

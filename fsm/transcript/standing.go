@@ -2,6 +2,7 @@ package transcript
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
@@ -16,6 +17,9 @@ type Quorum struct {
 	RefutationCap *uint64 // from so many refuters on nothing carries a topic; nil: no number does
 }
 
+// WholeRoom is the Window in which all messages of a Room count. The age above it marks what a Room has only as context.
+const WholeRoom = math.MaxUint64 - 1
+
 // DefaultQuorum is two supporters with grounds among the last 30 messages.
 func DefaultQuorum() Quorum { return Quorum{Threshold: 2, Window: 30} }
 
@@ -24,7 +28,10 @@ func (q Quorum) Check() *boardpb.Result {
 	if q.RefutationCap != nil && *q.RefutationCap == 0 {
 		return zero("refutation_cap")
 	}
-	return firstRefused(atLeastOne("threshold", q.Threshold), checkWindow(q.Window))
+	if r := atLeastOne("threshold", q.Threshold); r != nil || q.Window == WholeRoom {
+		return r
+	}
+	return checkWindow(q.Window)
 }
 
 func checkWindow(window uint64) *boardpb.Result {

@@ -8,7 +8,7 @@ import (
 func decisionRoutes() group {
 	return group{name: "decisions", about: "What follows from the proposals, supports and objections on a desk.", routes: []route{
 		{method: "GET", path: onTranscript + "/standings", id: "getStandings", summary: "Show the support for each topic",
-			handler: handle(getStandings), answer: "rev:int at:int consensus carried:[string] standings:[Standing]"},
+			handler: handle(getStandings), answer: "rev:int at:int consensus carried:[string] standings:[Standing] uncounted_through?:int"},
 		{method: "GET", path: onTranscript + "/directory", id: "getDirectory", summary: "Show who knows about which topic",
 			handler: handle(getDirectory), answer: "rev:int at:int correlation:number rows:[Expert]"},
 		{method: "GET", path: onTranscript + "/bids", id: "getBids", summary: "Show who should speak next",
@@ -25,7 +25,7 @@ func decisionRoutes() group {
 type deliberation struct {
 	onDesk
 	At     uint64  `query:"at" doc:"Answer as of this message. The default is the newest."`
-	Window *uint64 `query:"window" doc:"How many earlier messages count. The default is 30, and the most 2,048."`
+	Window *uint64 `query:"window" doc:"How many earlier messages count, up to 2,048. The default is all for standings, and otherwise 30."`
 	readingPast
 }
 

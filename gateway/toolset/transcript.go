@@ -3,6 +3,7 @@ package toolset
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 
 	"raftboard/client"
@@ -168,12 +169,16 @@ func standings(ctx context.Context, a *Agent, in messageInput) (*client.Observat
 	if err != nil {
 		return nil, err
 	}
+	uncounted := ""
+	if got.UncountedThrough > 0 {
+		uncounted = fmt.Sprintf("\nVotes up to msg:%d are archived, and are not counted.", got.UncountedThrough)
+	}
 	if len(got.Standings) == 0 {
-		return ok("The latest messages propose nothing. To propose a topic, call msg_post.")
+		return ok("Nothing is proposed. To propose a topic, call msg_post.%s", uncounted)
 	}
 	var rows lines
 	for _, s := range got.Standings {
 		rows.add("- #%s: carried %t, supporters %v, refuted by %v", s.Topic, s.Carried, s.Supporters, s.RefutedBy)
 	}
-	return ok("%s as of msg:%d\n%s", word(got.Consensus, "CONSENSUS_"), got.At, modeltext.Fence(rows.String()))
+	return ok("%s as of msg:%d\n%s%s", word(got.Consensus, "CONSENSUS_"), got.At, modeltext.Fence(rows.String()), uncounted)
 }

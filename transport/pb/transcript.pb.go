@@ -1423,7 +1423,7 @@ func (x *ArchiveAnswer) GetStep() *pb.ArchiveMessages {
 type Quorum struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Threshold     *uint64                `protobuf:"varint,1,opt,name=threshold,proto3,oneof" json:"threshold,omitempty"`                              // supporters: 2
-	Window        *uint64                `protobuf:"varint,2,opt,name=window,proto3,oneof" json:"window,omitempty"`                                    // messages before the newest one that count: 30, at most 2,048
+	Window        *uint64                `protobuf:"varint,2,opt,name=window,proto3,oneof" json:"window,omitempty"`                                    // messages before the newest one that count, at most 2,048: all for standings, 30 for bids
 	Ungrounded    bool                   `protobuf:"varint,3,opt,name=ungrounded,proto3" json:"ungrounded,omitempty"`                                  // a support counts without a citation
 	Evidential    bool                   `protobuf:"varint,4,opt,name=evidential,proto3" json:"evidential,omitempty"`                                  // a support counts only if its citations lead to evidence
 	RefutationCap *uint64                `protobuf:"varint,5,opt,name=refutation_cap,json=refutationCap,proto3,oneof" json:"refutation_cap,omitempty"` // from so many refuters on nothing carries a topic; absent: no number does
@@ -1633,13 +1633,14 @@ func (x *Standing) GetCarried() bool {
 }
 
 type StandingsAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	At            uint64                 `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`              // 0: nothing was said
-	Standings     []*Standing            `protobuf:"bytes,2,rep,name=standings,proto3" json:"standings,omitempty"` // the topic that was spoken for first is first
-	Consensus     Consensus              `protobuf:"varint,3,opt,name=consensus,proto3,enum=raftboard.v1.Consensus" json:"consensus,omitempty"`
-	Carried       []string               `protobuf:"bytes,4,rep,name=carried,proto3" json:"carried,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	At               uint64                 `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`              // 0: nothing was said
+	Standings        []*Standing            `protobuf:"bytes,2,rep,name=standings,proto3" json:"standings,omitempty"` // the topic that was spoken for first is first
+	Consensus        Consensus              `protobuf:"varint,3,opt,name=consensus,proto3,enum=raftboard.v1.Consensus" json:"consensus,omitempty"`
+	Carried          []string               `protobuf:"bytes,4,rep,name=carried,proto3" json:"carried,omitempty"`
+	UncountedThrough uint64                 `protobuf:"varint,5,opt,name=uncounted_through,json=uncountedThrough,proto3" json:"uncounted_through,omitempty"` // votes up to this message are outside the window or archived; 0: all count
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *StandingsAnswer) Reset() {
@@ -1698,6 +1699,13 @@ func (x *StandingsAnswer) GetCarried() []string {
 		return x.Carried
 	}
 	return nil
+}
+
+func (x *StandingsAnswer) GetUncountedThrough() uint64 {
+	if x != nil {
+		return x.UncountedThrough
+	}
+	return 0
 }
 
 // Expertise is how a directory weighs what agents did. The weights are in tenths.
@@ -2569,12 +2577,13 @@ const file_transport_pb_transcript_proto_rawDesc = "" +
 	"\x06weight\x18\x03 \x01(\x04R\x06weight\x12\x1d\n" +
 	"\n" +
 	"refuted_by\x18\x04 \x03(\tR\trefutedBy\x12\x18\n" +
-	"\acarried\x18\x05 \x01(\bR\acarried\"\xa8\x01\n" +
+	"\acarried\x18\x05 \x01(\bR\acarried\"\xd5\x01\n" +
 	"\x0fStandingsAnswer\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x04R\x02at\x124\n" +
 	"\tstandings\x18\x02 \x03(\v2\x16.raftboard.v1.StandingR\tstandings\x125\n" +
 	"\tconsensus\x18\x03 \x01(\x0e2\x17.raftboard.v1.ConsensusR\tconsensus\x12\x18\n" +
-	"\acarried\x18\x04 \x03(\tR\acarried\"\xd5\x02\n" +
+	"\acarried\x18\x04 \x03(\tR\acarried\x12+\n" +
+	"\x11uncounted_through\x18\x05 \x01(\x04R\x10uncountedThrough\"\xd5\x02\n" +
 	"\tExpertise\x12\x1b\n" +
 	"\x06window\x18\x01 \x01(\x04H\x00R\x06window\x88\x01\x01\x12 \n" +
 	"\thalf_life\x18\x02 \x01(\x04H\x01R\bhalfLife\x88\x01\x01\x12+\n" +

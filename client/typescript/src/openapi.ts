@@ -3125,6 +3125,7 @@ export interface Answers {
     consensus: string;
     carried: string[];
     standings: Standing[];
+    uncounted_through?: number;
   };
   /** DELETE /v1/boards/{board}/transcript/state */
   dropWatermark: Result;

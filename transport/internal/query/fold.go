@@ -48,9 +48,22 @@ func declaredOf(all []*wirepb.Declared) (out []transcript.Declared) {
 	return out
 }
 
+// votes reads the messages on which a verdict rests, and returns the policy by which to count them. Unless the caller has named a
+// window, they are all since the message after, so that mere talk cannot change a verdict.
+func votes(b *state.Board, desk string, at, after uint64, q *wirepb.Quorum) (transcript.Room, transcript.Quorum, *boardpb.Result) {
+	policy := quorumOf(q)
+	if namesWindow := q != nil && q.Window != nil; namesWindow {
+		room, refused := transcript.Listen(b, desk, at, policy.Window)
+		return room, policy, refused
+	}
+	policy.Window = transcript.WholeRoom
+	room, refused := transcript.ListenSince(b, desk, at, after)
+	return room, policy, refused
+}
+
 func standings(b *state.Board, q *wirepb.StandingsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	policy := quorumOf(q.Quorum)
-	room, refused := transcript.Listen(b, q.Desk, q.At, policy.Window)
+	const fromTheStart = 0
+	room, policy, refused := votes(b, q.Desk, q.At, fromTheStart, q.Quorum)
 	if refused != nil {
 		return refused
 	}
@@ -58,7 +71,7 @@ func standings(b *state.Board, q *wirepb.StandingsQuery, answer *wirepb.ReadResp
 	if refused != nil {
 		return refused
 	}
-	out := &wirepb.StandingsAnswer{At: room.At}
+	out := &wirepb.StandingsAnswer{At: room.At, UncountedThrough: transcript.LastUnheard(b, q.Desk, room)}
 	for _, s := range all {
 		out.Standings = append(out.Standings, &wirepb.Standing{Topic: s.Topic, Supporters: s.Supporters, Weight: s.Weight, RefutedBy: s.RefutedBy, Carried: s.Carried})
 	}
@@ -146,6 +159,9 @@ func episode(b *state.Board, q *wirepb.BidsQuery, room transcript.Room, floor tr
 	override(&e.Turns, q.Episode.Turns)
 	heard, refused := transcript.Heard(b, q.Desk, e.After, room.At)
 	if refused != nil {
+		return refused
+	}
+	if room, floor.Quorum, refused = votes(b, q.Desk, q.At, e.After, q.Quorum); refused != nil {
 		return refused
 	}
 	step, refused := e.Next(room.Said, heard, floor, all)

@@ -39,12 +39,16 @@ class Standing(Record):
 
 @dataclass(frozen=True, kw_only=True)
 class Standings(Record):
-    """The state of a desk's deliberation as of message `at`. `carried` names the topics with enough support."""
+    """The state of a desk's deliberation as of message `at`. `carried` names the topics with enough support.
+
+    Votes up to the message `uncounted_through` do not count, because they are outside `window` or archived.
+    """
 
     at: int
     consensus: str
     carried: list[str]
     standings: list[Standing]
+    uncounted_through: int = 0
 
     @classmethod
     def parse(cls, members: Object) -> Self:

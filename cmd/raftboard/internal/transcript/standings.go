@@ -38,9 +38,9 @@ func (o optional) Set(text string) error {
 
 func (optional) Type() string { return "number" }
 
-func quorumFlags(fs *pflag.FlagSet, q *wirepb.Quorum) {
+func quorumFlags(fs *pflag.FlagSet, q *wirepb.Quorum, defaultWindow string) {
 	fs.Var(optional{&q.Threshold}, "threshold", "how many supporters carry a topic (default 2)")
-	fs.Var(optional{&q.Window}, "window", "count this many messages before the newest, up to 2048 (default 30)")
+	fs.Var(optional{&q.Window}, "window", "count this many messages before the newest, up to 2048 "+defaultWindow)
 	fs.BoolVar(&q.Ungrounded, "ungrounded", false, "also count support that cites nothing")
 	fs.BoolVar(&q.Evidential, "evidential", false, "count support only if its citations lead to evidence")
 	fs.Var(optional{&q.RefutationCap}, "refutation-cap", "never carry a topic that this many agents refute (default: no cap)")
@@ -61,7 +61,7 @@ raftboard transcript standings`,
 			if err != nil {
 				return cli.Refused(err)
 			}
-			view := render.View{Table: &render.Table{Empty: "nobody spoke for a topic in the latest messages; --window looks further back",
+			view := render.View{Table: &render.Table{Empty: "nobody spoke for a topic",
 				Columns: render.Cols("TOPIC", "SUPPORTERS", "WEIGHT", "REFUTED BY", "STATE")}}
 			for _, s := range got.GetStandings() {
 				state := "open"
@@ -74,10 +74,17 @@ raftboard transcript standings`,
 			decision := exitcode.EnumWord(got.GetConsensus().String(), "CONSENSUS_")
 			view.SetList(jsonform.Standings(read.Rev, got), "standings")
 			a.console.Warn("%s as of message %d", decision, got.GetAt())
+			if last := got.GetUncountedThrough(); last > 0 {
+				cause := "they are archived"
+				if q.Quorum.Window != nil {
+					cause = "of --window"
+				}
+				a.console.WarnOfLoss("note: votes up to message %d are not counted, because %s", last, cause)
+			}
 			return a.console.Out.Print(view)
 		})})
 	c.Flags().Uint64Var(&q.At, "at", 0, "answer as of this message (default: the newest)")
-	quorumFlags(c.Flags(), q.Quorum)
+	quorumFlags(c.Flags(), q.Quorum, "(default: all)")
 	deskFlag(c, &q.Desk)
 	a.g.AtRevFlag(c, &atRev)
 	return c
@@ -205,7 +212,7 @@ raftboard transcript bids --since 1 --member scout --member lead`,
 	c.Flags().Var(optional{&since}, "since", "run a deliberation that began after this message")
 	c.Flags().Var(optional{&turns}, "turns", "with --since, end after this many messages from members (default 12)")
 	c.Flags().Var(optional{&q.DeferCap}, "defer-cap", "stop letting !defer choose the contested topic after this many defers (default: no cap)")
-	quorumFlags(c.Flags(), q.Quorum)
+	quorumFlags(c.Flags(), q.Quorum, "(default 30)")
 	declaredFlag(c.Flags(), &declared)
 	deskFlag(c, &q.Desk)
 	a.g.AtRevFlag(c, &atRev)
