@@ -134,7 +134,7 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 }
 
 func (s *Server) answerCalls() {
-	s.serving.Go(func() { s.grpcServer.Serve(s.grpcListener) })
+	s.serving.Go(func() { _ = s.grpcServer.Serve(s.grpcListener) }) // it ends when the server stops
 	if s.httpListener != nil {
 		s.serveHTTP()
 	}
