@@ -25,7 +25,7 @@ func decisionRoutes() group {
 type deliberation struct {
 	onDesk
 	At     uint64  `query:"at" doc:"Answer as of this message. The default is the newest."`
-	Window *uint64 `query:"window" doc:"How many earlier messages count, up to 2,048. The default is all for standings, and otherwise 30."`
+	Window *uint64 `query:"window" doc:"How many earlier messages count. The default is 30, and the most 2,048."`
 	readingPast
 }
 

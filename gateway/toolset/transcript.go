@@ -171,10 +171,10 @@ func standings(ctx context.Context, a *Agent, in messageInput) (*client.Observat
 	}
 	uncounted := ""
 	if got.UncountedThrough > 0 {
-		uncounted = fmt.Sprintf("\nVotes up to msg:%d are archived, and are not counted.", got.UncountedThrough)
+		uncounted = fmt.Sprintf("\nVotes up to msg:%d are too old to count. Whoever still holds one must post it again.", got.UncountedThrough)
 	}
 	if len(got.Standings) == 0 {
-		return ok("Nothing is proposed. To propose a topic, call msg_post.%s", uncounted)
+		return ok("The latest messages propose nothing. To propose a topic, call msg_post.%s", uncounted)
 	}
 	var rows lines
 	for _, s := range got.Standings {

@@ -176,7 +176,7 @@ func (s *speaker) rows(desk string, rows []*wirepb.ProjectRow) history.Seen {
 // standings asks how the topics of a desk stand as of a message, or now, through any node.
 func (s *speaker) standings(ctx context.Context, desk string, at uint64) {
 	op := history.Op{Kind: history.Standings, Args: history.Args{Place: desk, Message: at}}
-	q := &wirepb.StandingsQuery{Desk: desk, At: at, Quorum: &wirepb.Quorum{Window: new(uint64(30))}} // the window that the check counts
+	q := &wirepb.StandingsQuery{Desk: desk, At: at}
 	s.ask(ctx, op, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Standings{Standings: q}}, func(o *history.Op, resp *wirepb.ReadResponse) {
 		got := resp.GetStandings()
 		o.Result.Version = got.GetAt()

@@ -1423,7 +1423,7 @@ func (x *ArchiveAnswer) GetStep() *pb.ArchiveMessages {
 type Quorum struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Threshold     *uint64                `protobuf:"varint,1,opt,name=threshold,proto3,oneof" json:"threshold,omitempty"`                              // supporters: 2
-	Window        *uint64                `protobuf:"varint,2,opt,name=window,proto3,oneof" json:"window,omitempty"`                                    // messages before the newest one that count, at most 2,048: all for standings, 30 for bids
+	Window        *uint64                `protobuf:"varint,2,opt,name=window,proto3,oneof" json:"window,omitempty"`                                    // messages before the newest one that count: 30, at most 2,048
 	Ungrounded    bool                   `protobuf:"varint,3,opt,name=ungrounded,proto3" json:"ungrounded,omitempty"`                                  // a support counts without a citation
 	Evidential    bool                   `protobuf:"varint,4,opt,name=evidential,proto3" json:"evidential,omitempty"`                                  // a support counts only if its citations lead to evidence
 	RefutationCap *uint64                `protobuf:"varint,5,opt,name=refutation_cap,json=refutationCap,proto3,oneof" json:"refutation_cap,omitempty"` // from so many refuters on nothing carries a topic; absent: no number does

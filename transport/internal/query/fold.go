@@ -48,9 +48,9 @@ func declaredOf(all []*wirepb.Declared) (out []transcript.Declared) {
 	return out
 }
 
-// votes reads the messages on which a verdict rests, and returns the policy by which to count them. Unless the caller has named a
-// window, they are all since the message after, so that mere talk cannot change a verdict.
-func votes(b *state.Board, desk string, at, after uint64, q *wirepb.Quorum) (transcript.Room, transcript.Quorum, *boardpb.Result) {
+// votesOfEpisode reads the messages on which the outcome of an episode rests, and returns the policy by which to count them. Unless the
+// caller has named a window, they are all since the message after, so that mere talk cannot change the outcome.
+func votesOfEpisode(b *state.Board, desk string, at, after uint64, q *wirepb.Quorum) (transcript.Room, transcript.Quorum, *boardpb.Result) {
 	policy := quorumOf(q)
 	if namesWindow := q != nil && q.Window != nil; namesWindow {
 		room, refused := transcript.Listen(b, desk, at, policy.Window)
@@ -62,8 +62,8 @@ func votes(b *state.Board, desk string, at, after uint64, q *wirepb.Quorum) (tra
 }
 
 func standings(b *state.Board, q *wirepb.StandingsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	const fromTheStart = 0
-	room, policy, refused := votes(b, q.Desk, q.At, fromTheStart, q.Quorum)
+	policy := quorumOf(q.Quorum)
+	room, refused := transcript.Listen(b, q.Desk, q.At, policy.Window)
 	if refused != nil {
 		return refused
 	}
@@ -161,7 +161,7 @@ func episode(b *state.Board, q *wirepb.BidsQuery, room transcript.Room, floor tr
 	if refused != nil {
 		return refused
 	}
-	if room, floor.Quorum, refused = votes(b, q.Desk, q.At, e.After, q.Quorum); refused != nil {
+	if room, floor.Quorum, refused = votesOfEpisode(b, q.Desk, q.At, e.After, q.Quorum); refused != nil {
 		return refused
 	}
 	step, refused := e.Next(room.Said, heard, floor, all)

@@ -38,9 +38,9 @@ func (o optional) Set(text string) error {
 
 func (optional) Type() string { return "number" }
 
-func quorumFlags(fs *pflag.FlagSet, q *wirepb.Quorum, defaultWindow string) {
+func quorumFlags(fs *pflag.FlagSet, q *wirepb.Quorum) {
 	fs.Var(optional{&q.Threshold}, "threshold", "how many supporters carry a topic (default 2)")
-	fs.Var(optional{&q.Window}, "window", "count this many messages before the newest, up to 2048 "+defaultWindow)
+	fs.Var(optional{&q.Window}, "window", "count this many messages before the newest, up to 2048 (default 30)")
 	fs.BoolVar(&q.Ungrounded, "ungrounded", false, "also count support that cites nothing")
 	fs.BoolVar(&q.Evidential, "evidential", false, "count support only if its citations lead to evidence")
 	fs.Var(optional{&q.RefutationCap}, "refutation-cap", "never carry a topic that this many agents refute (default: no cap)")
@@ -61,7 +61,7 @@ raftboard transcript standings`,
 			if err != nil {
 				return cli.Refused(err)
 			}
-			view := render.View{Table: &render.Table{Empty: "nobody spoke for a topic",
+			view := render.View{Table: &render.Table{Empty: "nobody spoke for a topic in the latest messages",
 				Columns: render.Cols("TOPIC", "SUPPORTERS", "WEIGHT", "REFUTED BY", "STATE")}}
 			for _, s := range got.GetStandings() {
 				state := "open"
@@ -75,16 +75,12 @@ raftboard transcript standings`,
 			view.SetList(jsonform.Standings(read.Rev, got), "standings")
 			a.console.Warn("%s as of message %d", decision, got.GetAt())
 			if last := got.GetUncountedThrough(); last > 0 {
-				cause := "they are archived"
-				if q.Quorum.Window != nil {
-					cause = "of --window"
-				}
-				a.console.WarnOfLoss("note: votes up to message %d are not counted, because %s", last, cause)
+				a.console.WarnOfLoss("note: votes up to message %d are not counted; unless they are archived, a larger --window counts them", last)
 			}
 			return a.console.Out.Print(view)
 		})})
 	c.Flags().Uint64Var(&q.At, "at", 0, "answer as of this message (default: the newest)")
-	quorumFlags(c.Flags(), q.Quorum, "(default: all)")
+	quorumFlags(c.Flags(), q.Quorum)
 	deskFlag(c, &q.Desk)
 	a.g.AtRevFlag(c, &atRev)
 	return c
@@ -212,7 +208,7 @@ raftboard transcript bids --since 1 --member scout --member lead`,
 	c.Flags().Var(optional{&since}, "since", "run a deliberation that began after this message")
 	c.Flags().Var(optional{&turns}, "turns", "with --since, end after this many messages from members (default 12)")
 	c.Flags().Var(optional{&q.DeferCap}, "defer-cap", "stop letting !defer choose the contested topic after this many defers (default: no cap)")
-	quorumFlags(c.Flags(), q.Quorum, "(default 30)")
+	quorumFlags(c.Flags(), q.Quorum)
 	declaredFlag(c.Flags(), &declared)
 	deskFlag(c, &q.Desk)
 	a.g.AtRevFlag(c, &atRev)
