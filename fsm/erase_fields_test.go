@@ -82,7 +82,7 @@ var textFates = map[fate]map[protoreflect.Name]string{
 		"AuditRecord":      "agent acting_for loop phase strategy execution",
 		"Author":           "id",
 		"Awaited":          "key name item assignee by result_ref input_ref step",
-		"Backlog":          "id queue last_key",
+		"Backlog":          "id queues last_key",
 		"BoardHead":        "name incarnation execution",
 		"BudgetCharge":     "pattern name",
 		"Claim":            "key keys",

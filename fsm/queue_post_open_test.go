@@ -49,6 +49,41 @@ func TestAnUnfinishedListBlocksItsReportUntilItIsCompleteOrGivenUp(t *testing.T)
 	}
 }
 
+func TestAListWithSeveralFoldersLeavesOtherQueuesClosed(t *testing.T) {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	r.must("enqueue claims/other/1 1")
+	for _, folder := range []string{"de", "en", "other"} {
+		r.postStep("claims/sum-"+folder, "claims/"+folder+"/*")
+	}
+	r.must("enqueue skip backlog=file total=9 claims/setup 1 ; claims/de/1 1 ; claims/en/1 1 ; claims/de/2 1 ; claims/en/2 1")
+	for _, key := range []string{"claims/other/1", "claims/de/1", "claims/de/2", "claims/en/1", "claims/en/2"} {
+		r.finishItem(key)
+	}
+	r.wantStatus("claims/sum-other", "ready")
+	r.wantStatus("claims/sum-de", "blocked")
+	r.twin = r.restored()
+	r.must(`op cancel_items {items {pattern: "claims/de/*"}}`)
+	r.wantStatus("claims/sum-de", "ready")
+	r.wantStatus("claims/sum-en", "blocked")
+	everyBoardReplays(t, r.fsm.View())
+}
+
+func TestAListWithVeryManyFoldersKeepsAllOpenInFewPatterns(t *testing.T) {
+	const folders = 50
+	r := pipelineAt(t, MaxLevel, 0, "")
+	for i := range folders {
+		r.must("enqueue skip backlog=file offset=%[1]d total=99 claims/doc-%[1]d/page 1", i)
+	}
+	for i := range folders {
+		if p, _ := state.ParsePattern(fmt.Sprintf("claims/doc-%d/*", i)); r.board().OpenRule(p) == "" {
+			t.Errorf("%s is closed", p)
+		}
+	}
+	if all, _ := state.ParsePattern("**"); len(r.board().OpenLists(all)) > 8 {
+		t.Errorf("the list keeps %v open", r.board().OpenLists(all))
+	}
+}
+
 func TestAListFromLevel6OpensItsQueueWithItsNextPart(t *testing.T) {
 	r := interruptedList(t, state.Level6)
 	r.wantStatus("claims/report", "ready")

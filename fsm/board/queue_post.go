@@ -25,7 +25,7 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 	usesLevel6: func(o *boardpb.Enqueue) bool { return o.GetChildren() || o.GetStep() != "" || asksQuestion(o) },
 	usesLevel7: func(o *boardpb.Enqueue) bool {
 		list := o.GetBacklog()
-		hasFieldOfRecord := list.GetQueue() != "" || list.GetLastKey() != "" || list.GetSkippedAreMerged()
+		hasFieldOfRecord := len(list.GetQueues()) > 0 || list.GetLastKey() != "" || list.GetSkippedAreMerged()
 		return hasFieldOfRecord || slices.ContainsFunc(o.GetItems(), func(item *boardpb.Item) bool { return item.GetAcceptGaps() || item.GetSignal() })
 	},
 	keys: func(o *boardpb.Enqueue) []string {

@@ -20,19 +20,12 @@ func opensQueue(x *state.Txn, o *boardpb.Enqueue) bool {
 	return isPart && !o.Children && !state.ListsCountAsComplete(x)
 }
 
-// keepQueueOpen gives the new record of a list its queue, after the part o. known is the old record, or nil.
+// keepQueueOpen gives the new record of a list its queues, after the part o. known is the old record, or nil.
 func keepQueueOpen(x *state.Txn, record, known *boardpb.Backlog, o *boardpb.Enqueue) {
 	if isComplete(record) || !opensQueue(x, o) {
 		return
 	}
-	record.Queue, record.LastKey = known.GetQueue(), known.GetLastKey()
-	queue, _ := state.ParsePattern(record.Queue)
-	for _, item := range o.Items {
-		if record.Queue == "" || !queue.Match(item.Key) {
-			record.Queue = state.WidenPattern(record.Queue, item.Key)
-			queue, _ = state.ParsePattern(record.Queue)
-		}
-	}
+	record.Queues, record.LastKey = state.QueuesWith(known.GetQueues(), o.Items), known.GetLastKey()
 	if isFurthest := o.Backlog.Offset+uint64(len(o.Items)) >= max(record.Offset, record.Sent); isFurthest || record.LastKey == "" {
 		record.LastKey = strings.Clone(o.Items[len(o.Items)-1].Key)
 	}

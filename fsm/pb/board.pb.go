@@ -7499,9 +7499,9 @@ type Backlog struct {
 	Sent    uint64   `protobuf:"varint,5,opt,name=sent,proto3" json:"sent,omitempty"`              // how far the producer got, if that is beyond offset
 	Skipped []uint64 `protobuf:"varint,6,rep,packed,name=skipped,proto3" json:"skipped,omitempty"` // pairs of from and below: items before sent that were not posted
 	// In the record, from feature level 7 on.
-	Queue            string `protobuf:"bytes,7,opt,name=queue,proto3" json:"queue,omitempty"`                                                  // the pattern that it keeps open until it is complete or given up
-	LastKey          string `protobuf:"bytes,8,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`                               // with queue: of the last item that was sent; another list with this key takes its place
-	SkippedAreMerged bool   `protobuf:"varint,9,opt,name=skipped_are_merged,json=skippedAreMerged,proto3" json:"skipped_are_merged,omitempty"` // skipped was too long, and so includes items that were posted
+	Queues           []string `protobuf:"bytes,7,rep,name=queues,proto3" json:"queues,omitempty"`                                                // the patterns that it keeps open until it is complete or given up
+	LastKey          string   `protobuf:"bytes,8,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`                               // with queues: of the last item that was sent; another list with this key takes its place
+	SkippedAreMerged bool     `protobuf:"varint,9,opt,name=skipped_are_merged,json=skippedAreMerged,proto3" json:"skipped_are_merged,omitempty"` // skipped was too long, and so includes items that were posted
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7578,11 +7578,11 @@ func (x *Backlog) GetSkipped() []uint64 {
 	return nil
 }
 
-func (x *Backlog) GetQueue() string {
+func (x *Backlog) GetQueues() []string {
 	if x != nil {
-		return x.Queue
+		return x.Queues
 	}
-	return ""
+	return nil
 }
 
 func (x *Backlog) GetLastKey() string {
@@ -19986,7 +19986,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vaccept_gaps\x18\x0e \x01(\bR\n" +
 	"acceptGaps\x12\x16\n" +
 	"\x06signal\x18\x0f \x01(\bR\x06signalB\v\n" +
-	"\t_priority\"\xf2\x01\n" +
+	"\t_priority\"\xf4\x01\n" +
 	"\aBacklog\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x14\n" +
@@ -19994,8 +19994,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"until_t_ms\x18\x04 \x01(\x03R\buntilTMs\x12\x12\n" +
 	"\x04sent\x18\x05 \x01(\x04R\x04sent\x12\x18\n" +
-	"\askipped\x18\x06 \x03(\x04R\askipped\x12\x14\n" +
-	"\x05queue\x18\a \x01(\tR\x05queue\x12\x19\n" +
+	"\askipped\x18\x06 \x03(\x04R\askipped\x12\x16\n" +
+	"\x06queues\x18\a \x03(\tR\x06queues\x12\x19\n" +
 	"\blast_key\x18\b \x01(\tR\alastKey\x12,\n" +
 	"\x12skipped_are_merged\x18\t \x01(\bR\x10skippedAreMerged\"\xeb\x01\n" +
 	"\x05Purge\x12\x18\n" +

@@ -4,12 +4,15 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 )
 
 // A long list of items is posted in parts, and between two parts its queue may have nothing left to do. So an unfinished list keeps
-// its queue open, as a queue rule can. That queue is the narrowest pattern of the keys that the list has sent (Backlog.Queue).
+// its queue open, as a queue rule can. It has one for each folder of the keys that it has sent: their narrowest pattern (Backlog.Queues).
+// One pattern for all of them would also hold up the other folders, which have nothing to do with the list.
 //
 // Two exceptions let a list pass through a board that is smaller than the list. Its own rows do not wait for it, because producers
 // send a row after those that it comes after. And a worker does not wait for a list that has stalled, because the producer may in
@@ -18,7 +21,10 @@ import (
 // listStallsAfterMs is well above the longest pause of a producer that waits for room.
 const listStallsAfterMs = 15_000
 
-// OpenList is an unfinished list that keeps a queue open.
+// maxQueuesOfList bounds the record of a list. The last of its queues is widened to match the keys of all further folders.
+const maxQueuesOfList = 8
+
+// OpenList is an unfinished list with one of the queues that it keeps open.
 type OpenList struct {
 	Queue       Pattern
 	Sent, Total uint64 // a fork does not know how many were sent, and has 0
@@ -30,21 +36,43 @@ type OpenList struct {
 func ListMark(id string) uint32 { return max(1, crc32.ChecksumIEEE([]byte(id))) }
 
 // KeepsQueueOpen tells whether the record of a list has a queue.
-func KeepsQueueOpen(list *boardpb.Backlog) bool { return list.GetQueue() != "" }
+func KeepsQueueOpen(list *boardpb.Backlog) bool { return len(list.GetQueues()) > 0 }
 
-func queueOfList(list *boardpb.Backlog) Pattern {
-	p, _ := ParsePattern(list.Queue) // made by WidenPattern, or checked on import
+func parseQueue(queue string) Pattern {
+	p, _ := ParsePattern(queue) // made by WidenPattern, or checked on import
 	return p
+}
+
+// QueuesWith returns a copy of a list's queues that also matches the keys of items.
+func QueuesWith(queues []string, items []*boardpb.Item) []string {
+	queues = slices.Clone(queues)
+	patterns := make([]Pattern, len(queues))
+	for i, queue := range queues {
+		patterns[i] = parseQueue(queue)
+	}
+	for _, item := range items {
+		if slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Match(item.Key) }) {
+			continue
+		}
+		i := slices.IndexFunc(queues, func(queue string) bool { return folderOf(queue) == folderOf(item.Key) })
+		if isNewFolder := i < 0; isNewFolder {
+			if len(queues) < maxQueuesOfList {
+				queues, patterns = append(queues, ""), append(patterns, Pattern{})
+			}
+			i = len(queues) - 1
+		}
+		queues[i] = WidenPattern(queues[i], item.Key)
+		patterns[i] = parseQueue(queues[i])
+	}
+	return queues
 }
 
 // awaitsList tells whether a list may still add items to a pattern that l comes after or waits for. l may be nil.
 func (x *Txn) awaitsList(l *boardpb.Lease, p Pattern) bool {
 	return slices.ContainsFunc(x.Backlogs(), func(list *boardpb.Backlog) bool {
-		if !KeepsQueueOpen(list) {
-			return false
-		}
-		x.s.budget.Spend(limits.KeyWork)
-		return queueOfList(list).Overlaps(p) && ListMark(list.Id) != l.GetLineage().GetListMark()
+		x.s.budget.Spend(limits.KeyWork * len(list.Queues))
+		overlaps := func(queue string) bool { return parseQueue(queue).Overlaps(p) }
+		return slices.ContainsFunc(list.Queues, overlaps) && ListMark(list.Id) != l.GetLineage().GetListMark()
 	})
 }
 
@@ -71,28 +99,34 @@ func (x *Txn) ReplaceLists(lists []*boardpb.Backlog) {
 func queuesMissingFrom(others, lists []*boardpb.Backlog) (queues []Pattern) {
 	kept := map[[2]string]bool{}
 	for _, list := range others {
-		kept[[2]string{list.Id, list.Queue}] = true
+		for _, queue := range list.Queues {
+			kept[[2]string{list.Id, queue}] = true
+		}
 	}
 	for _, list := range lists {
-		if KeepsQueueOpen(list) && !kept[[2]string{list.Id, list.Queue}] {
-			queues = append(queues, queueOfList(list))
+		for _, queue := range list.Queues {
+			if !kept[[2]string{list.Id, queue}] {
+				queues = append(queues, parseQueue(queue))
+			}
 		}
 	}
 	return queues
 }
 
-// GiveUpLists closes the queues of the lists that isGivenUp accepts, and tells whether there was one. Their progress stays, and a
-// further part opens the queue again.
+// GiveUpLists closes the queues of lists that isGivenUp accepts, and tells whether there was one. A list's progress stays, and a
+// further part opens its queues again.
 func (x *Txn) GiveUpLists(isGivenUp func(list *boardpb.Backlog, queue Pattern) bool) (found bool) {
-	lists := x.Backlogs()
+	lists := slices.Clone(x.Backlogs())
 	for i, list := range lists {
-		if KeepsQueueOpen(list) && isGivenUp(list, queueOfList(list)) {
-			if !found {
-				lists = slices.Clone(lists)
-			}
-			found = true
-			lists[i] = &boardpb.Backlog{Id: list.Id, Offset: list.Offset, Total: list.Total, UntilTMs: list.UntilTMs, Sent: list.Sent,
-				Skipped: list.Skipped, SkippedAreMerged: list.SkippedAreMerged}
+		left := slices.DeleteFunc(slices.Clone(list.Queues), func(queue string) bool { return isGivenUp(list, parseQueue(queue)) })
+		if len(left) == len(list.Queues) {
+			continue
+		}
+		found = true
+		lists[i] = proto.CloneOf(list)
+		lists[i].Queues = left
+		if len(left) == 0 {
+			lists[i].LastKey = ""
 		}
 	}
 	if found {
@@ -104,10 +138,12 @@ func (x *Txn) GiveUpLists(isGivenUp func(list *boardpb.Backlog, queue Pattern) b
 // OpenLists returns the lists that may still add items to a pattern.
 func (b *Board) OpenLists(p Pattern) (lists []OpenList) {
 	for _, list := range b.Backlogs() {
-		if KeepsQueueOpen(list) && queueOfList(list).Overlaps(p) {
-			lastPartTMs := list.UntilTMs - BacklogIdleMs
-			isRecent := list.UntilTMs > 0 && lastPartTMs <= b.T() && b.T() < lastPartTMs+listStallsAfterMs
-			lists = append(lists, OpenList{queueOfList(list), max(list.Offset, list.Sent), list.Total, !isRecent, ListMark(list.Id)})
+		lastPartTMs := list.UntilTMs - BacklogIdleMs
+		isRecent := list.UntilTMs > 0 && lastPartTMs <= b.T() && b.T() < lastPartTMs+listStallsAfterMs
+		for _, text := range list.Queues {
+			if queue := parseQueue(text); queue.Overlaps(p) {
+				lists = append(lists, OpenList{queue, max(list.Offset, list.Sent), list.Total, !isRecent, ListMark(list.Id)})
+			}
 		}
 	}
 	return lists
@@ -124,7 +160,7 @@ func (f *forking) openLists() {
 	usageTable.walk(f.then, func(u *boardpb.Usage) bool {
 		for _, list := range u.Backlogs {
 			if KeepsQueueOpen(list) {
-				lists = append(lists, &boardpb.Backlog{Id: list.Id, Total: list.Total, Queue: list.Queue, LastKey: list.LastKey})
+				lists = append(lists, &boardpb.Backlog{Id: list.Id, Total: list.Total, Queues: list.Queues, LastKey: list.LastKey})
 			}
 		}
 		return false // backlogsRecord is the first, if it exists
@@ -137,6 +173,8 @@ func (f *forking) openLists() {
 func (s *soundness) lists() {
 	u, _ := usageTable.on(s.b).get(backlogsRecord)
 	for _, list := range u.GetBacklogs() {
-		s.must(isPatternOrEmpty(list.Queue), "the queue of the list %q is not valid", list.Id)
+		for _, queue := range list.Queues {
+			s.must(queue != "" && isPatternOrEmpty(queue), "a queue of the list %q is not valid", list.Id)
+		}
 	}
 }
