@@ -371,7 +371,7 @@ raftboard queue finish 'claims/*'`},
 			case !wasOpen:
 				return c.pattern + " was not open"
 			}
-			counts := c.after.GetCounts()
+			counts := c.before.GetCounts() // a rule that only kept the queue open is gone afterwards
 			left := counts.GetReady() + counts.GetHeld() + counts.GetDelayed() + counts.GetBlocked()
 			return "finished " + c.pattern + ", with " + cli.CountOf(left, "item") + " left to run"
 		},
