@@ -167,7 +167,7 @@ describe("requests of a worker", { concurrency: 4, timeout: 60_000 }, () => {
     await post(board, 1);
     await assert.rejects(
       board.work("claims/*", () => 1, once),
-      { code: "not_active", message: /feature level 7.*upgrade/ },
+      { code: "not_active", message: /feature level 7.*--max-feature-level/ },
     );
     assert.equal((await stateOf(board, "claims/0")).attempts ?? 0, 0);
   });
