@@ -83,7 +83,8 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 		endsWith = append(endsWith, item)
 	}
 	for _, lease := range endsWith {
-		context.AfterFunc(lease.Context(), func() { cancel(context.Cause(lease.Context())) })
+		unhook := context.AfterFunc(lease.Context(), func() { cancel(context.Cause(lease.Context())) })
+		context.AfterFunc(work, func() { unhook() }) // a hook that stayed would count as the job's look at a later stop
 	}
 	l.noteGrant(turn, res, ans.leases, endsWith)
 	return &Lock{loop: l, grant: res, leases: ans.leases, ctx: work, cancel: cancel}, res, nil

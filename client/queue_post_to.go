@@ -125,8 +125,8 @@ type namedPost struct {
 	step   string // the name of the job's step that records the post, or ""
 	posted bool   // the step says that the board has taken the items
 
-	during []string    // the job's steps that may have made the post in any attempt
-	sender *postSender // set if the job does not number equal posts
+	during []string // the job's steps that may have made the post in any attempt
+	sentIn uint64   // the generation of the lease, if the job does not number equal posts
 }
 
 func (b *Board) beginPost(ctx context.Context, to string, count int, opts PostToOptions, digest func() string) (*namedPost, error) {

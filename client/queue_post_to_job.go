@@ -26,14 +26,8 @@ type postRecord struct {
 	Keys   []string `json:"keys,omitempty"` // instead of those two, in the record of a post with a name
 	// During names the steps that may have made the post, although it is recorded outside them.
 	During []string `json:"during,omitempty"`
-	// Sender is set if the job does not number equal posts.
-	Sender *postSender `json:"sender,omitempty"`
-}
-
-// postSender is the last request that has made or repeated a post.
-type postSender struct {
-	Generation uint64 `json:"generation"`
-	Request    string `json:"request,omitempty"` // the hash of its idempotency key, if it had one
+	// SentIn is the last generation that has made or repeated the post. It is set if the job does not number equal posts.
+	SentIn uint64 `json:"sent_in,omitempty"`
 }
 
 // batchKey marks the context of a job that has several items.
@@ -121,10 +115,7 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	p.step = steps.PostStepPrefix + steps.Hash(what, call)
 	p.during = job.During
 	if job.IsUnnumbered {
-		p.sender = &postSender{Generation: job.Lease.Generation}
-		if key := stringFrom(ctx, identityKey); key != "" {
-			p.sender.Request = steps.Hash(key)
-		}
+		p.sentIn = job.Lease.Generation
 	}
 	return p.loadOrStore(inprocess.Patient(ctx))
 }
@@ -185,19 +176,17 @@ func (p *namedPost) load(ctx context.Context) (found bool, _ error) {
 	if err := p.checkDuring(ctx, record.During); err != nil {
 		return true, err
 	}
-	return true, p.checkSender(ctx, record.Sender)
+	return true, p.checkSentIn(ctx, record.SentIn)
 }
 
-// checkSender refuses a post without a number if this attempt has made an equal one. It is either a further item or a request that
+// checkSentIn refuses a post without a number if this attempt has made an equal one. It is either a further item or a request that
 // was sent again, and only an idempotency key tells which.
-func (p *namedPost) checkSender(ctx context.Context, earlier *postSender) error {
+func (p *namedPost) checkSentIn(ctx context.Context, earlier uint64) error {
 	switch {
-	case p.sender == nil:
+	case p.sentIn == 0:
 		return nil
-	case earlier == nil || earlier.Generation != p.sender.Generation:
+	case earlier != p.sentIn:
 		return p.store(WithIdempotencyKey(ctx, ""))
-	case p.sender.Request != "" && p.sender.Request == earlier.Request:
-		return nil
 	}
 	return refusePostTo("call", "nothing was posted, because this attempt has already sent an equal post, for "+p.key(0),
 		`number equal posts, as with "call":"2"; to repeat a request, send the header Idempotency-Key`)
@@ -229,7 +218,7 @@ func (p *namedPost) checkDuring(ctx context.Context, earlier []string) error {
 func (p *namedPost) store(ctx context.Context) error {
 	record := postRecord{Keys: p.keys}
 	if p.keys == nil {
-		record = postRecord{First: p.first.String(), Posted: p.posted, During: p.during, Sender: p.sender}
+		record = postRecord{First: p.first.String(), Posted: p.posted, During: p.during, SentIn: p.sentIn}
 	}
 	value, _ := json.Marshal(record) // plain fields cannot fail
 	op := &boardpb.StoreSteps{Key: p.lease.Key, Generation: p.lease.Generation, Steps: []*boardpb.StepValue{{Name: p.step, Value: value}}}

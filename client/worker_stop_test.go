@@ -96,6 +96,31 @@ func TestWhatAJobReturnsAfterItHasSeenAnAbortIsNoResult(t *testing.T) {
 	}
 }
 
+func TestALockShowsItsJobAnOutageOnlyUntilItIsUnlocked(t *testing.T) {
+	t.Parallel()
+	for want, unlocksFirst := range map[string]bool{`"first"`: true, `"again"`: false} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+			opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, MaxAttempts: 1, Duration: 30 * time.Second}
+			b.wantError(workIn(t.Context(), b, "job", opts, func(ctx context.Context, l *client.Lease) ([]byte, error) {
+				if l.Generation() > 1 {
+					return []byte(`"again"`), nil
+				}
+				lock, _, err := l.Lock([]string{"notes"}, 0)
+				if err == nil && unlocksFirst {
+					err = lock.Unlock(ctx)
+				}
+				downFor(40 * time.Second)(b)
+				time.Sleep(35 * time.Second)
+				return []byte(`"first"`), err
+			}), nil)
+			if got, _, err := b.Get(t.Context(), "jobs/a", client.ReadOptions{}); string(got.GetEntry().GetValue()) != want {
+				t.Errorf("got %v and %v, want %s", got, err, want)
+			}
+		})
+	}
+}
+
 // workIn runs work as a job, as the one step of a job, or as a batch.
 func workIn(ctx context.Context, b *jobBoard, place string, opts client.WorkOptions, work func(context.Context, *client.Lease) ([]byte, error)) error {
 	if place == "batch" {

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -15,7 +16,7 @@ import (
 // toQueue has the members of a post whose keys the node generates.
 type toQueue struct {
 	To            *string  `json:"to" doc:"Instead of key: a queue, such as emails. Each item gets a new key below it, which sorts by time."`
-	Call          string   `json:"call" doc:"With to and lease: a text that tells this post from the job's equal ones, such as its number. Without it, the second equal post of an attempt is refused. A later attempt that repeats a post gets the same keys, and posts nothing."`
+	Call          string   `json:"call" doc:"With to and lease: a text that tells this post from the job's equal ones, such as its number. The default is the Idempotency-Key. Without either, the second equal post of an attempt is refused. A later attempt that repeats a post gets the same keys, and posts nothing."`
 	During        []string `json:"during" doc:"With call: the running steps of your job that may be making this post, if you cannot tell. An attempt that skips one of them is refused an equal post, which may or may not be a repeat."`
 	RepostRemoved bool     `json:"repost_removed" doc:"With call: post an item again if it was removed since an earlier attempt posted it."`
 }
@@ -31,7 +32,7 @@ func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, sing
 		return nil, badRequest("to", "leave them out; to repeat the request safely, send the header Idempotency-Key",
 			"with to, every key is new, so skip_existing, accept_identical and backlog do not apply")
 	case held != nil:
-		ctx = withCall(ctx, jobOf(held, op.Step), in.Call, in.During)
+		ctx = q.withCall(jobOf(held, op.Step), in.Call, in.During)
 	case in.Call != "":
 		return nil, callNeedsLease()
 	}
@@ -60,10 +61,11 @@ func jobOf(held *lease.Handle, step string) *steps.PostingJob {
 }
 
 // withCall returns the context for a post of a job. call tells it from the job's equal posts, and may be "".
-func withCall(ctx context.Context, job *steps.PostingJob, call string, during []string) context.Context {
+func (q *request) withCall(job *steps.PostingJob, call string, during []string) context.Context {
+	call = cmp.Or(call, q.idempotencyKey) // requests with different keys are different posts
 	job.Call = func(context.Context, string) (string, error) { return call, nil }
 	job.During, job.IsUnnumbered = during, call == ""
-	return steps.WithPostingJob(ctx, job)
+	return steps.WithPostingJob(q.ctx, job)
 }
 
 func callNeedsLease() error {

@@ -129,19 +129,38 @@ func TestALaterAttemptPostsNothingTwiceWithoutACall(t *testing.T) {
 		c.call(200, "POST /items", `{"key":"claims/parent","value":1}`)
 		const one, two = `{"to":"claims/q","value":1}`, `{"to":"claims/q","value":2}`
 		var keys []string
-		for _, attempt := range []string{"first", "second"} {
-			lease := c.call(200, "POST /claims", `{"key":"claims/parent"}`).text("lease")
-			post := "POST /items?lease=" + lease
-			key := c.call(200, post, one, "Idempotency-Key: "+attempt).text("key")
-			keys = append(keys, key+" "+c.call(200, post, two).text("key"))
-			c.call(200, post, one, "Idempotency-Key: "+attempt).want(`{"key":"` + key + `"}`)
+		for range 2 {
+			post := "POST /items?lease=" + c.call(200, "POST /claims", `{"key":"claims/parent"}`).text("lease")
+			keys = append(keys, c.call(200, post, one).text("key")+" "+c.call(200, post, two).text("key"))
 			// Nothing tells an equal post from a request that was sent again.
 			c.call(400, post, one).want(`{"field":"call"}`)
-			c.call(400, post, two).want(`{"field":"call"}`)
 			c.call(200, "POST /items/release", `{"key":"claims/parent"}`)
 		}
 		if keys[0] != keys[1] {
 			t.Errorf("the attempts got the keys %q", keys)
+		}
+	})
+}
+
+// The Python client of 0.6.0 sends no call beside its caller's idempotency key.
+func TestAnIdempotencyKeyTellsAJobsEqualPostsApart(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /items", `{"key":"claims/parent","value":1}`)
+		keys := map[string]string{}
+		for _, attempt := range [][]string{{"a", "b", "a"}, {"c", "b"}} {
+			post := "POST /items?lease=" + c.call(200, "POST /claims", `{"key":"claims/parent"}`).text("lease")
+			for _, name := range attempt {
+				key := c.call(200, post, `{"to":"claims/q","value":1}`, "Idempotency-Key: "+name).text("key")
+				if first, isKnown := keys[key]; isKnown && first != name {
+					t.Errorf("the post %s got the item of the post %s", name, first)
+				}
+				keys[key] = name
+			}
+			c.call(200, "POST /items/release", `{"key":"claims/parent"}`)
+		}
+		if len(keys) != 3 {
+			t.Errorf("three posts gave the items %q", keys)
 		}
 	})
 }

@@ -57,6 +57,8 @@ func retryItems(q *request, in *struct {
 	// In 0.6.0 this request ended delays. It must not retry the parked items instead, if their number happens to match.
 	case in.Status == nil && in.Expect != nil && !in.Dependents:
 		return nil, badRequest("status", `add "status":"parked", or "status":"delayed" to end delays`, "expect needs a status")
+	case in.Status == nil && in.Key != "" && !in.Dependents: // a key says which item is meant, so its delay may end too
+		in.Status = oneOrMore{"parked", "delayed"}
 	case in.Status == nil:
 		in.Status = oneOrMore{"parked"}
 	case slices.Contains(in.Status, "stalled"):

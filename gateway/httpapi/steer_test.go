@@ -320,6 +320,8 @@ func TestARetryWithoutAStatusTakesTheParkedItems(t *testing.T) {
 		c.call(200, "POST /items/retry", `{"pattern":"claims/*","dry_run":true}`).want(`{"count":2}`)
 		c.call(200, "POST /items/retry", `{"key":"claims/a","note":"again"}`).want(`{"changed":1}`)
 		c.call(200, "POST /items/retry", `{"pattern":"claims/*"}`).want(`{"changed":1}`)
-		c.call(409, "POST /items/retry", `{"key":"claims/later"}`).want(`{"hint":"~\"status\":\"delayed\""}`)
+		c.call(409, "POST /items/retry", `{"key":"claims/later","status":"parked"}`).want(`{"hint":"~\"status\":\"delayed\""}`)
+		c.call(200, "POST /items/retry", `{"key":"claims/later"}`).want(`{"outcome":"ok","count":1}`)
+		c.call(200, "POST /claims", `{"key":"claims/later"}`)
 	})
 }

@@ -59,7 +59,7 @@ func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
 	case err != nil:
 		return nil, err
 	case held != nil:
-		ctx = withCall(ctx, jobOf(held, ""), in.Call, in.During)
+		ctx = q.withCall(jobOf(held, ""), in.Call, in.During)
 	case in.Call != "":
 		return nil, callNeedsLease()
 	}
