@@ -331,8 +331,9 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 	cutShort := false // the command failed after it had reported an item's counts, but no answer for it
 	_, wasStopped := errors.AsType[*StoppedError](ended)
 	for key, item := range a.items {
+		mayBeAPart := wasStopped && item.isLate
 		switch {
-		case item.Answer != nil && !(wasStopped && item.isLate):
+		case item.Answer != nil && !mayBeAPart:
 			item.Counts = item.counts
 			all[key] = *item.Answer
 		// The command ended well, so the flaw is the cause. After a failure, the line was probably just cut short.
