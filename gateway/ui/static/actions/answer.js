@@ -45,7 +45,10 @@ async function answer({ key, for: person }, shown, value, session, write) {
 const CHOICES = new Map(Object.entries({ yes: true, y: true, true: true, no: false, n: false, false: false }));
 
 /** A job's `if answer:` would take the text "no" for an approval. The rule is that of YesOrNo in client/queuetext. @param {string} words */
-const valueOfWords = (words) => CHOICES.get(words.trim().toLowerCase().replace(/[.!]+$/, "")) ?? words;
+function valueOfWords(words) {
+  const plain = words.trim().toLowerCase();
+  return CHOICES.get(plain.replace(/[.!]+$/, "")) ?? words;
+}
 
 /**
  * A button that answers with `choice`, which is true for Yes and false for No. Without a choice, the user types the answer.
