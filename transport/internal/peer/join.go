@@ -398,6 +398,10 @@ func (e *Enlistment) ownHello() *wirepb.HelloRequest {
 
 // noteFreshNode records a fresh node, and the ids that it sees. If sees is nil, the node's earlier list stays.
 func (e *Enlistment) noteFreshNode(n *boardpb.Node, sees []string) {
+	// Nodes that have come early to join would otherwise count as further founders, and nobody would ever begin.
+	if foundsAlone := e.cfg.BootstrapExpect == 1 && len(e.cfg.Join) == 0; foundsAlone {
+		return
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if s := e.seen[n.Id]; s != nil && sees == nil {
