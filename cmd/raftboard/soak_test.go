@@ -42,6 +42,8 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 	_ = l.Close()
 	calls := lines()
 	calls["needs"] = "needs claims/a"
+	calls["erase"] = "erase findings/a --yes"
+	calls["follow"] = "follow claims/a"
 	calls["failures"] = "failures"
 	calls["steps"] = "steps claims/a"
 	calls["answer"] = "answer claims/a yes"
