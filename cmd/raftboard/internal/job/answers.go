@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -17,7 +18,6 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/concurrent"
 	"raftboard/internal/units"
 )
 
@@ -42,7 +42,8 @@ type answers struct {
 	// as reasons of failures.
 	others *stream
 	mask   Mask
-	stop   <-chan struct{} // closed when the command is to stop
+
+	isStopping atomic.Bool // the command is being told to stop
 
 	line     []byte // the current line so far, cut off at LongestOutput
 	overlong bool   // the current line was cut off
@@ -54,7 +55,7 @@ type answered struct {
 	*Answer // nil until a line answers
 	// line is the number of the line that gave the answer. It becomes 0 once two lines have disagreed.
 	line int
-	// isLate says that the answer was read after the command was to stop, so it may be all that the command had by then.
+	// isLate says that the answer came after the command was told to stop, so it may be all that the command had by then.
 	isLate bool
 	flaw   string // what is wrong with the first line that names the item but is no valid answer
 	// counts are the costs that the item's latest line with counts has reported. They were spent even if that line's answer is flawed.
@@ -136,7 +137,7 @@ func (a *answers) endLine() {
 	case item.Answer == nil:
 		item.Answer = answer
 		item.line = a.number
-		item.isLate = concurrent.Closed(a.stop)
+		item.isLate = a.isStopping.Load()
 	case item.line > 0 && !answer.equals(item.Answer):
 		item.Answer = &Answer{Err: fmt.Errorf("the command printed different answers for the item, in lines %d and %d", item.line, a.number)}
 		item.line = 0

@@ -95,6 +95,8 @@ type Process struct {
 	running *program.Running
 	// Hold may be set before Wait, which then suspends the command while the hold is in doubt.
 	Hold *Hold
+	// BeforeStop may be set before Wait, which calls it before it signals the command.
+	BeforeStop func()
 	// Forget tells the guard to leave the group alone from now on.
 	Forget func()
 }
@@ -156,6 +158,9 @@ func (p *Process) supervise(ctx context.Context, ended <-chan struct{}) error {
 				return cause
 			}
 		}
+	}
+	if p.BeforeStop != nil {
+		p.BeforeStop()
 	}
 	if wait, is := errors.AsType[*EndedByWait](context.Cause(ctx)); is {
 		p.stopAtWait(wait.dir)

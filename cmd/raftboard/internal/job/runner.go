@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"syscall"
 	"time"
@@ -128,7 +127,6 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 // matter how it ends, except those that come after it was told to stop. The error applies to the keys that got no answer, and is nil if there are none.
 func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env []string, log Log) (map[string]Answer, error) {
 	stdout, stderr := newAnswers(keys, log), newStream(log.Show, log.Stderr)
-	stdout.stop = ctx.Done()
 	err := r.execute(ctx, lines, env, stdout, stderr)
 	stdout.endLine()
 	stderr.lines.flush()
@@ -187,6 +185,12 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 		outPipe.copyRest()
 		errPipe.copyRest()
 	}
+	if batch, isBatch := stdout.(*answers); isBatch {
+		process.BeforeStop = func() {
+			outPipe.catchUp() // the answers that are still in the pipe are not late
+			batch.isStopping.Store(true)
+		}
+	}
 	err = r.Steps.Await(ctx, process, process.Wait)
 	if r.Ended != nil {
 		r.Ended(ctx, err)
@@ -215,67 +219,4 @@ func notStarted(err error) error {
 		return fmt.Errorf("%w: %w (a script needs a #! line that names an installed interpreter)", ErrNotStarted, err)
 	}
 	return fmt.Errorf("%w: %w", ErrNotStarted, err)
-}
-
-// pipe carries one output of a command to a writer.
-type pipe struct {
-	*platform.OutputPipe
-	to     io.Writer
-	copied chan error // nil unless copyRest was called
-}
-
-func pipeTo(to io.Writer) (*pipe, error) {
-	p, err := platform.NewOutputPipe()
-	return &pipe{OutputPipe: p, to: to}, err
-}
-
-// copyEarly copies what platform.ReadBriefly has read.
-func (p *pipe) copyEarly() {
-	if len(p.Early) > 0 {
-		_, _ = p.to.Write(p.Early) // the writers of a Runner cannot fail
-	}
-}
-
-// copyRest copies an output that has not come to its end yet.
-func (p *pipe) copyRest() {
-	p.copied = make(chan error, 1)
-	rest := p.Rest()
-	go func() {
-		p.copyEarly()
-		_, err := io.Copy(p.to, rest)
-		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-			_ = rest.Close() // as in "run -- yes | head", the command must learn that nobody reads
-		}
-		p.copied <- err
-	}()
-}
-
-// largestPipe is the most that a pipe can hold.
-const largestPipe = 1 << 20
-
-// finish waits for the end of the output, and tells whether a process kept it open past the deadline.
-func (p *pipe) finish(deadline time.Time, writers *platform.Group) (keptOpen bool) {
-	if p.copied == nil {
-		return false
-	}
-	if errors.Is(p.Rest().SetReadDeadline(deadline), os.ErrNoDeadline) { // a pipe of Windows has no deadline, so its writers must end
-		kill := time.AfterFunc(time.Until(deadline), writers.Kill)
-		<-p.copied //nolint:errcheck // without a deadline, its error says nothing about the writers
-		return !kill.Stop()
-	}
-	if err := <-p.copied; !errors.Is(err, os.ErrDeadlineExceeded) {
-		return false
-	}
-	// If this process was slow, the command's own output is still in the pipe. These reads do not block.
-	raw, err := p.Rest().SyscallConn()
-	if err != nil {
-		return true
-	}
-	_ = raw.Control(func(fd uintptr) {
-		rest := make([]byte, largestPipe)
-		n := platform.ReadNow(fd, rest)
-		_, _ = p.to.Write(rest[:max(n, 0)])
-		keptOpen = platform.ReadNow(fd, rest) != 0 // 0 is the end of the output, which means that no writer is left
-	})
-	return keptOpen
 }

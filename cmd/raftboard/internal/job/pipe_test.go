@@ -1,0 +1,38 @@
+//go:build unix
+
+package job
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestAPipeCatchesUpAndGoesOn(t *testing.T) {
+	var got bytes.Buffer
+	p, err := pipeTo(&got)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	p.Early = []byte("early\n")
+	p.copyRest()
+	write := func(line string) {
+		if _, err := p.W.WriteString(line); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for lines := 1; lines <= 100; lines++ {
+		write("answer\n")
+		p.catchUp()
+		if want := "early\n" + strings.Repeat("answer\n", lines); got.String() != want {
+			t.Fatalf("it has copied %q", got.String())
+		}
+	}
+	write("late\n")
+	_ = p.W.Close()
+	if keptOpen := p.finish(time.Now().Add(time.Minute), nil); keptOpen || !strings.HasSuffix(got.String(), "answer\nlate\n") {
+		t.Errorf("kept open: %v, after %q", keptOpen, got.String())
+	}
+}
