@@ -62,5 +62,6 @@ func globsMeet(a, b string) bool {
 	endX, endY := x[len(x)-1], y[len(y)-1]
 	startsAgree := strings.HasPrefix(x[0], y[0]) || strings.HasPrefix(y[0], x[0])
 	endsAgree := strings.HasSuffix(endX, endY) || strings.HasSuffix(endY, endX)
-	return len(x) > 1 && len(y) > 1 && startsAgree && endsAgree
+	bothHaveStars := len(x) > 1 && len(y) > 1
+	return bothHaveStars && startsAgree && endsAgree
 }

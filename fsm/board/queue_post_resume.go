@@ -63,7 +63,8 @@ func (p *listProgress) took(x *state.Txn, row uint64, key string) bool {
 
 // isInDoubt tells whether a row whose key is free counts as skipped, although it may have been posted, done and removed.
 func (p *listProgress) isInDoubt(x *state.Txn, row uint64, key string) bool {
-	return p.known.GetSkippedAreMerged() && row < p.sent && p.skipped.has(row) && !x.Key(key).Deleted()
+	countsAsSkipped := row < p.sent && p.skipped.has(row)
+	return p.known.GetSkippedAreMerged() && countsAsSkipped && !x.Key(key).Deleted()
 }
 
 // mark records whether a row is on the board or was skipped.

@@ -151,7 +151,8 @@ func correctsNote(x *state.Txn, o *boardpb.Review, p *boardpb.Previous) bool {
 	actor := x.Command().Actor
 	isAdmin := state.HasRole(actor, boardpb.Role_ROLE_ORCHESTRATOR) || state.HasRole(actor, boardpb.Role_ROLE_OPERATOR)
 	hasOnlyNote := len(o.Note) > 0 && len(o.FailedFiles)+len(o.CarriedFiles) == 0 && !o.RefundIfLost
-	return isAdmin && hasOnlyNote && p.EndedBy != boardpb.EndedBy_ENDED_BY_UNSPECIFIED && !onlyOwnersWriteNotes(x)
+	hasEnded := p.EndedBy != boardpb.EndedBy_ENDED_BY_UNSPECIFIED
+	return isAdmin && hasOnlyNote && hasEnded && !onlyOwnersWriteNotes(x)
 }
 
 // checkGrowth refuses this Txn's changes to reviews and pointers if they increase the memory in use, and fits says that there

@@ -91,7 +91,7 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 	}
 	l := f.board.Lease(o.name)
 	isSought := l.Key == f.own.GetKey() || f.also != nil && f.also(l)
-	if l.State == parked || isSought || unmatchedPattern(f.board, l) != "" || awaitsStalledList(f.board, l) {
+	if l.State == parked || isSought || awaitsPostsInVain(f.board, l) {
 		return l, nil
 	}
 	if lineage.IsOutdated(l) && !handsOnOutdatedResults(f.board) {
@@ -159,12 +159,20 @@ func isPending(s boardpb.ItemStatus) bool {
 	return !s.Unclaimable() || s == boardpb.ItemStatus_ITEM_STATUS_BLOCKED
 }
 
+// awaitsPostsInVain tells whether l comes after items that nobody is posting.
+func awaitsPostsInVain(b *state.Board, l *boardpb.Lease) bool {
+	return unmatchedPattern(b, l) != "" || awaitsStalledList(b, l)
+}
+
 // unmatchedPattern returns a pattern that l comes after and that no item has matched, or "". It ignores a pattern for which
 // items may still come: from an open queue, or from a trigger on an unfinished item (a feeder).
 func unmatchedPattern(b *state.Board, l *boardpb.Lease) (found string) {
 	state.Patterns(l.After, func(entry string, bit uint32) {
-		isUnmatched := l.Awaiting && l.Unmatched&bit != 0
-		if p, _ := state.ParsePattern(entry); isUnmatched && l.Lineage.GetFeeder() == "" && b.DeclaredOpen(p) == "" && len(b.AwaitedLists(l, p)) == 0 {
+		if isUnmatched := l.Awaiting && l.Unmatched&bit != 0; !isUnmatched {
+			return
+		}
+		p, _ := state.ParsePattern(entry)
+		if mayGetItems := l.Lineage.GetFeeder() != "" || b.DeclaredOpen(p) != "" || len(b.AwaitedLists(l, p)) > 0; !mayGetItems {
 			found = entry
 		}
 	})

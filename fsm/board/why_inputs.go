@@ -35,7 +35,8 @@ func whyInputs(b *state.Board, l *boardpb.Lease) []WhyRow {
 // whyResultIsGone is the row of a done item whose result the board has removed.
 func whyResultIsGone(b *state.Board, l *boardpb.Lease) []WhyRow {
 	ref, _ := state.ParseRef(l.ResultRef)
-	if l.State != done || l.ResultRef == "" || !b.Scope().Reaches(ref.Key) || hasVersion(b, l.ResultRef) {
+	hadResult := l.State == done && l.ResultRef != ""
+	if !hadResult || !b.Scope().Reaches(ref.Key) || hasVersion(b, l.ResultRef) {
 		return nil
 	}
 	about := "the board no longer has " + l.ResultRef

@@ -140,6 +140,8 @@ func isOurHook(value any) bool {
 	hook, _ := value.(object)
 	address, _ := hook["url"].(string)
 	command, _ := hook["command"].(string)
-	return hook["server"] == serverName && hook["tool"] == hookTool || strings.HasSuffix(command, outageMark) ||
-		strings.Contains(address, "/v1/boards/") && strings.HasSuffix(address, "/hooks/claude-code")
+	callsBridge := hook["server"] == serverName && hook["tool"] == hookTool
+	callsNode := strings.Contains(address, "/v1/boards/") && strings.HasSuffix(address, "/hooks/claude-code")
+	warnsOfOutage := strings.HasSuffix(command, outageMark)
+	return callsBridge || callsNode || warnsOfOutage
 }

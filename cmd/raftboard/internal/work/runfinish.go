@@ -53,7 +53,8 @@ func (a *app) finishChild(ctx context.Context, f *runFlags, c endedChild) error 
 	// A command that could not store its files has left its completion to this process, and may have failed for that alone.
 	_, leftCompletion, intact := job.LeftCompletion(files.out)
 	failureExcused := intact && commandFailed(ending)
-	if leftCompletion && (ending == nil || failureExcused) && !endedItself(ctx, lease) {
+	didItsWork := ending == nil || failureExcused
+	if leftCompletion && didItsWork && !endedItself(ctx, lease) {
 		done, err := files.outcome(client.Done{}, ending)
 		failed := err != nil
 		done, err = files.store(ctx, done, err, failed)
