@@ -28,6 +28,7 @@ type tip struct {
 	Ref         string `json:"ref,omitempty"` // the landing ref of the item that made it
 	Start       string `json:"start"`         // the name of the start ref, which changes whenever landing is started or resumed
 	Incarnation string `json:"incarnation"`
+	Checked     bool   `json:"checked,omitempty"` // the commit has passed a check, so a merge with it has to pass one too
 
 	stored []byte // the pointer's value as it was read; nil if the board has no tip
 }

@@ -53,7 +53,7 @@ type Branch struct {
 	looking      chan struct{} // a mutex that can be awaited with a context; it guards latest and followed
 	latest       sighting
 	followed     tip // the last tip that was found valid
-	conflict     atomic.Pointer[mergeConflict]
+	refusedMerge atomic.Pointer[refusedMerge]
 	onBranch     atomic.Value  // the last tip's commit that the branch was seen to contain
 	prepared     atomic.Bool   // a work tree has been made and set up
 	landed       atomic.Bool   // a commit of this process has landed

@@ -9,5 +9,6 @@
 // tip, compare.go finds where board and branch disagree, and save.go and sweep.go look after work that did not land.
 //
 // Checks and hooks may run more than once. If a person pushes to the branch during a check, the worker repeats that check.
+// After a later push, it checks the merge (latepush.go).
 // The commit hooks run a second time if one of them has formatted files. The pre-push hook also runs when the worker starts.
 package land

@@ -141,7 +141,7 @@ const (
 // judge returns a *StoppedError unless workers may follow the tip.
 func (b *Branch) judge(ctx context.Context, v view) error {
 	t := v.tip
-	switch conflict := b.conflict.Load(); {
+	switch refused := b.refusedMerge.Load(); {
 	case t.stored == nil:
 		return &StoppedError{Branch: b.Name, Cause: "the board has forgotten its tip", NextStep: "To go on from the branch as it is, start a worker again"}
 	case t.Commit == "":
@@ -152,8 +152,8 @@ func (b *Branch) judge(ctx context.Context, v view) error {
 		return b.stop(v, otherRepository)
 	case v.head == "":
 		return b.stop(v, "the branch was deleted")
-	case conflict != nil && conflict.tip == t.Commit && conflict.head == v.head:
-		return conflict.stop
+	case refused != nil && refused.tip == t.Commit && refused.head == v.head:
+		return refused.stop
 	}
 	// b.followed is the last tip that passed these checks. The new tip must contain it, unless landing was started anew since.
 	if b.followed.Start == t.Start {
@@ -203,8 +203,10 @@ func (b *Branch) stop(v view, cause string) *StoppedError {
 	return &StoppedError{Branch: b.Name, Cause: cause, NextStep: next, id: string(v.tip.stored) + v.head}
 }
 
-// catchUp returns a view in which the branch contains the tip.
-func (b *Branch) catchUp(ctx context.Context) (view, error) {
+const inLine, outsideLine = true, false
+
+// advance returns a view in which the branch contains the tip. Outside the landing line, it returns errNeedsLine rather than run a check.
+func (b *Branch) advance(ctx context.Context, isInLine bool) (view, error) {
 	var refused error
 	for n := 0; ; n++ {
 		v, err := b.look(ctx)
@@ -218,6 +220,9 @@ func (b *Branch) catchUp(ctx context.Context) (view, error) {
 		canFastForward, err := b.clone.contains(ctx, v.tip.Commit, v.head)
 		commit := v.tip.Commit
 		if err == nil && !canFastForward {
+			if b.Check != "" && !isInLine {
+				return v, errNeedsLine
+			}
 			commit, err = b.merge(ctx, v)
 		}
 		if err != nil {
@@ -259,33 +264,6 @@ func (b *Branch) publish(ctx context.Context, from, commit string, t tip, needle
 		b.onBranch.Store(t.Commit)
 	}
 	return err
-}
-
-// mergeConflict remembers a merge that failed, so that it is not tried again until the tip or the branch moves.
-type mergeConflict struct {
-	tip, head string
-	stop      *StoppedError
-}
-
-// merge joins the tip with what a person pushed while that tip was on its way to the branch.
-func (b *Branch) merge(ctx context.Context, v view) (string, error) {
-	t := b.newTree(attemptID{}, v.head, b.clone.env)
-	defer func() { b.warn(ctx, t.remove()) }()
-	if err := t.checkOut(ctx); err != nil {
-		return "", err
-	}
-	err := t.git.mechanical().do(ctx, "merge", "--no-ff", "--no-verify-signatures", "-m", "Merge landed work into "+b.Name, v.tip.Commit)
-	conflicts, err := t.conflictsAfter(ctx, err)
-	if err != nil {
-		return "", err
-	}
-	if len(conflicts) == 0 {
-		return t.git.run(ctx, "rev-parse", "HEAD")
-	}
-	stop := b.stop(v, "somebody has pushed a change that conflicts with a done item in "+someOf(conflicts))
-	stop.NextStep = fmt.Sprintf("On that branch, run git pull --no-rebase %s %s, resolve the conflict and push. Landing then goes on", b.clone.target(), v.tip.Ref)
-	b.conflict.Store(&mergeConflict{v.tip.Commit, v.head, stop})
-	return "", stop
 }
 
 // someOf names the first few files.

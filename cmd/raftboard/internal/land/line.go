@@ -116,6 +116,7 @@ func (a *attempt) leaveLine(ctx context.Context) {
 	a.note.Proposed, a.note.Aside = "", false
 	if a.lock != nil {
 		_ = a.lock.Unlock(ctx) // if this fails, the lock expires
+		a.lock = nil
 	}
 }
 
@@ -126,6 +127,7 @@ func (a *attempt) moveTip(ctx context.Context, old tip) error {
 	c := a.candidate
 	next := old
 	next.Commit = c.commit
+	next.Checked = a.Check != ""
 	next.Ref = a.refs() + a.id.refOf(landingRefs, c.commit)
 	if planted.Bug("M63") { // the bug: push first
 		_ = a.clone.moveRefs(afterwards, next.Commit+":"+a.head())
@@ -142,6 +144,7 @@ func (a *attempt) moveTip(ctx context.Context, old tip) error {
 	pushing, cancel := a.partingContext(ctx)
 	defer cancel()
 	if a.publish(pushing, c.base, next.Commit, next, slices.Collect(maps.Keys(a.passingRefs))...) != nil {
+		a.leaveLine(afterwards) // the item is done, so its place may not outlast the check of a merge
 		_, err := a.catchUp(pushing)
 		a.warn(afterwards, err) // the item is done, and any worker tries again
 	} else if a.clone.do(pushing, "update-ref", "-d", a.ownRef()) == nil { // otherwise a sweep removes them
@@ -158,7 +161,7 @@ func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
 		if err := a.followUntilFirst(ctx); err != nil {
 			return view{}, err
 		}
-		v, err := a.catchUp(ctx)
+		v, err := a.advance(ctx, inLine)
 		if err != nil {
 			return v, err
 		}

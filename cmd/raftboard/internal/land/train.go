@@ -38,7 +38,7 @@ func (a *attempt) joinLine(ctx context.Context) (*client.Lock, error) {
 	}
 	opts := client.LockOptions{Duration: a.Lease.Duration()}
 	for {
-		if lock, busy, err := a.tryLock(ctx, a.linePath(), []string{path}, opts); !busy {
+		if lock, busy, err := tryLock(ctx, a.Lease.Loop(), a.linePath(), []string{path}, opts); !busy {
 			return lock, err
 		}
 		opts.Wait = client.MaxWait // only the first try does not wait
@@ -48,9 +48,9 @@ func (a *attempt) joinLine(ctx context.Context) (*client.Lock, error) {
 // tryLock locks paths within dir. busy says that another attempt is in the way, so that the caller should wait. If the
 // obstacle is a lock on all paths of the board, tryLock returns neither a lock nor busy: such a lock keeps others off
 // the files, and must not stop landing. It also returns neither if waiting would deadlock.
-func (a *attempt) tryLock(ctx context.Context, dir string, paths []string, opts client.LockOptions) (_ *client.Lock, busy bool, _ error) {
+func tryLock(ctx context.Context, loop *client.Loop, dir string, paths []string, opts client.LockOptions) (_ *client.Lock, busy bool, _ error) {
 	opts.Literal = true
-	lock, res, err := a.Lease.Loop().Lock(ctx, paths, opts)
+	lock, res, err := loop.Lock(ctx, paths, opts)
 	if res, err = client.SplitOutcome(res, err); lock != nil || err != nil {
 		return lock, false, err
 	}

@@ -60,7 +60,7 @@ func (a *attempt) takeTurn(ctx context.Context) error {
 	// The first try does not wait for the locks. Each later one waits for turnWait.
 	for opts := (client.LockOptions{For: a.Lease.For()}); ; opts.Wait = turnWait {
 		var busy bool
-		if a.turn, busy, err = a.tryLock(ctx, a.turnsPath(), paths, opts); !busy {
+		if a.turn, busy, err = tryLock(ctx, a.Lease.Loop(), a.turnsPath(), paths, opts); !busy {
 			break
 		}
 		queue, _, err := a.Board.Queue(ctx, a.Pattern, client.ReadOptions{})

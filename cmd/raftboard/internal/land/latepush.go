@@ -1,0 +1,101 @@
+package land
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"raftboard/client"
+	"raftboard/internal/concurrent"
+)
+
+// A person may push after an item's last check, and before the worker moves the branch. The item is done by then, so its commit stays
+// as it is, and is merged with the push. Two changes that pass alone may fail together, so that merge has to pass the check too.
+
+// refusedMerge remembers a merge that failed, so that it is not tried again until the tip or the branch moves.
+type refusedMerge struct {
+	tip, head string
+	stop      *StoppedError
+}
+
+// merge joins the tip with what a person pushed while that tip was on its way to the branch. It returns a *StoppedError unless the
+// merge may be pushed.
+func (b *Branch) merge(ctx context.Context, v view) (commit string, err error) {
+	err = b.inScratchTree(ctx, v.head, b.OwnEnv, func(a *attempt) error {
+		t := a.tree
+		err := t.git.mechanical().do(ctx, "merge", "--no-ff", "--no-verify-signatures", "-m", "Merge landed work into "+b.Name, v.tip.Commit)
+		conflicts, err := t.conflictsAfter(ctx, err)
+		if err != nil {
+			return err
+		}
+		if len(conflicts) > 0 {
+			return b.refuseMerge(v, "somebody has pushed a change that conflicts with a done item in "+someOf(conflicts), "resolve the conflict")
+		}
+		if commit, err = t.git.run(ctx, "rev-parse", "HEAD"); err != nil {
+			return err
+		}
+		return a.checkMerge(ctx, v, commit)
+	})
+	return commit, err
+}
+
+func (a *attempt) checkMerge(ctx context.Context, v view, commit string) error {
+	if a.Check == "" && v.tip.Checked {
+		return a.refuseMerge(v, "somebody's push and a done item have not passed a worker's --check together", "make the check pass")
+	}
+	if a.Check == "" {
+		return nil
+	}
+	a.Log.Stderr = io.Discard // no item has a log for this, and a failure quotes the end of the output
+	err := a.repeatIfDisturbed(ctx, func() error {
+		if err := a.tree.clean(ctx, commit); err != nil {
+			return err
+		}
+		return a.check(ctx, "the merge")
+	})
+	if is[checkFailed](err) {
+		return a.refuseMerge(v, "somebody's push and a done item fail together: "+cut(a.Mask(err.Error()), 600), "make the check pass")
+	}
+	return err
+}
+
+func (b *Branch) refuseMerge(v view, cause, remedy string) *StoppedError {
+	stop := b.stop(v, cause)
+	stop.NextStep = fmt.Sprintf("On that branch, run git pull --no-rebase %s %s, %s and push. Landing then goes on", b.clone.target(), v.tip.Ref, remedy)
+	b.refusedMerge.Store(&refusedMerge{v.tip.Commit, v.head, stop})
+	return stop
+}
+
+var errNeedsLine = errors.New("the merge has to be checked in the landing line")
+
+// catchUp returns a view in which the branch contains the tip. It is for callers outside the landing line. If a merge has to be
+// checked, it takes the line, because checks may not run side by side. Whoever has the line meanwhile checks that merge too.
+func (b *Branch) catchUp(ctx context.Context) (view, error) {
+	for {
+		v, err := b.advance(ctx, outsideLine)
+		if !errors.Is(err, errNeedsLine) {
+			return v, err
+		}
+		v, busy, err := b.advanceIfLineIsFree(ctx)
+		if !busy {
+			return v, err
+		}
+		if concurrent.Sleep(ctx, watchEvery) != nil {
+			return v, context.Cause(ctx)
+		}
+	}
+}
+
+func (b *Branch) advanceIfLineIsFree(ctx context.Context) (v view, busy bool, err error) {
+	loop, err := b.Board.OpenLoop(ctx, client.LoopOptions{Label: "landing"})
+	if err != nil {
+		return v, false, err
+	}
+	defer func() { _ = loop.Close(context.WithoutCancel(ctx)) }() // this frees the line, which otherwise expires
+	if _, busy, err = tryLock(ctx, loop, b.linePath(), []string{b.linePath()}, client.LockOptions{}); busy || err != nil {
+		return v, busy, err
+	}
+	v, err = b.advance(ctx, inLine)
+	return v, false, err
+}
