@@ -133,7 +133,10 @@ func (k *Lock) Unlock(ctx context.Context) error {
 // Unlock ends the loop's locks on and below some paths, and answers as [Board.Unlock] does. It first ends the context of each [Lock]
 // that has one of these paths. The other paths of that Lock are then no longer renewed, and expire.
 func (l *Loop) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
-	paths = opts.names(paths)
+	paths, err := opts.names(paths, func() ([]string, error) { return l.b.ownLocks(ctx, l.id) })
+	if err != nil {
+		return nil, err
+	}
 	opts.Literal = true // paths has the targets of the links now
 	defer l.beginUnlock()()
 	ended := slices.DeleteFunc(l.Leases(), func(lease *Lease) bool { return !opts.ends(paths, lease) })
@@ -161,12 +164,36 @@ type UnlockOptions struct {
 	Literal    bool   // do not look for symbolic links
 }
 
-// names lists all spellings and link targets under which [Loop.Lock] may have locked the given paths.
-func (o UnlockOptions) names(paths []string) []string {
-	if !o.Literal {
+// names lists all spellings and link targets under which [Loop.Lock] may have locked the given paths. It leaves out a target that
+// another of the locks that own lists still needs.
+func (o UnlockOptions) names(paths []string, own func() ([]string, error)) (_ []string, err error) {
+	switch {
+	case o.Literal:
+	case o.Force:
 		paths = workpath.WithTargets(paths)
+	default:
+		paths, err = workpath.WithOwnTargets(paths, own)
 	}
-	return workpath.Spellings(paths, workpath.PerCommand)
+	return workpath.Spellings(paths, workpath.PerCommand), err
+}
+
+// ownLocks lists the paths that one of the caller's loops has locked, or all of its loops if loop is "".
+func (b *Board) ownLocks(ctx context.Context, loop string) (paths []string, _ error) {
+	me, err := b.c.Cluster().WhoAmI(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for q := (&wirepb.LocksQuery{Holder: cmp.Or(me.GetActingFor(), me.GetPrincipal())}); ; {
+		page, _, err := b.Locks(ctx, q, ReadOptions{})
+		for _, lock := range page.GetLocks() {
+			if loop == "" || lock.Loop == loop {
+				paths = append(paths, lock.Path)
+			}
+		}
+		if q.After = page.GetNext(); q.After == "" {
+			return paths, err
+		}
+	}
 }
 
 // ends tells whether an unlock of some paths ends a lease of its loop.
@@ -182,9 +209,12 @@ func (o UnlockOptions) ends(paths []string, lease *Lease) bool {
 
 // Unlock ends the locks on and below some paths; "." covers all. A Loop ends its own, and a Board those of all
 // the caller's loops. Tally.Changed counts them. Tally.Forbidden counts the locks of others there, and Result.Locks
-// lists the first few.
+// lists the first few. A link's target is unlocked with it, unless the caller keeps another link to it locked.
 func (w writes) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
-	paths = opts.names(paths)
+	paths, err := opts.names(paths, func() ([]string, error) { return w.board.ownLocks(ctx, "") })
+	if err != nil {
+		return nil, err
+	}
 	ctx = partway.Track(ctx)
 	for ended := uint64(0); ; {
 		op := &boardpb.UnlockPaths{Paths: paths, Generation: opts.Generation, Force: opts.Force}

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"errors"
 	"os"
 	"slices"
@@ -29,6 +30,39 @@ func TestALockFollowsLinksAndComposesAccents(t *testing.T) {
 		res, err = l.Unlock(ctx, []string{"link", "\u00fc"}, client.UnlockOptions{})
 		if ok(t, "unlock", res, err); len(b.lockedPaths()) > 0 {
 			t.Errorf("%+q are still locked", b.lockedPaths())
+		}
+	})
+}
+
+func TestAnUnlockLeavesATargetToWhichAnotherLockedLinkLeads(t *testing.T) {
+	needs.Symlinks(t)
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.Mkdir(".git", 0o700), os.Mkdir("pkg", 0o700), os.Symlink("target", "one"), os.Symlink("target", "two")); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir("pkg") // paths count from the top all the same
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx := newJobBoard(t, 1, jobSettings(0, 0)), t.Context()
+		l := b.loop()
+		for _, unlock := range []func(context.Context, []string, client.UnlockOptions) (*boardpb.Result, error){l.Unlock, l.Board().Unlock} {
+			leaves := func(paths []string, want ...string) {
+				t.Helper()
+				res, err := unlock(ctx, paths, client.UnlockOptions{})
+				if ok(t, "unlock", res, err); !slices.Equal(b.lockedPaths(), want) {
+					t.Errorf("after an unlock of %q, %q are locked, not %q", paths, b.lockedPaths(), want)
+				}
+			}
+			lockAll := func() {
+				res, err := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LockPaths{LockPaths: &boardpb.LockPaths{Paths: []string{"one", "two", "target"}}}})
+				ok(t, "lock", res, err)
+			}
+			lockAll()
+			leaves([]string{"one"}, "target", "two")
+			leaves([]string{"two"})
+			lockAll()
+			leaves([]string{"one", "two"})
+			lockAll()
+			leaves([]string{"one", "target"}, "two")
 		}
 	})
 }

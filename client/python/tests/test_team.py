@@ -55,6 +55,25 @@ def test_a_lock_follows_links_and_composes_accents(board, bob, tmp_path, monkeyp
         assert full.paths[-1] == "AGENTS.md"
 
 
+@pytest.mark.parametrize(
+    "steps",
+    [
+        [(["one"], ["target", "two"]), (["two"], [])],
+        [(["one", "two"], [])],
+        [(["one", "target"], ["two"])],
+    ],
+)
+@needs_links
+def test_an_unlock_leaves_a_target_to_which_another_locked_link_leads(board, tmp_path, monkeypatch, steps):
+    (tmp_path / ".git").mkdir()
+    for link in "one", "two":
+        (tmp_path / link).symlink_to("target")
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(raftboard.LeaseLost), board.lock(["one", "two"]):
+        left = [board.unlock(paths) and held(board) for paths, _ in steps]
+    assert left == [wanted for _, wanted in steps]
+
+
 @pytest.mark.parametrize(("file", "text"), [(".gitmodules", "path = lib"), ("lib/.git", "gitdir: ../.git/modules/lib")])
 @needs_links
 def test_links_count_from_the_tree_around_a_submodule(board, tmp_path, monkeypatch, file, text):

@@ -38,6 +38,17 @@ func SharedTargets(dir string, paths []string, locked func() ([]string, error)) 
 	return shared, err
 }
 
+// WithOwnTargets is WithTargets for an unlock, and so leaves out the SharedTargets.
+func WithOwnTargets(paths []string, locked func() ([]string, error)) ([]string, error) {
+	all := WithTargets(paths)
+	if hasNoLink := slices.Equal(all, paths); hasNoLink {
+		return paths, nil
+	}
+	top, _ := topFor("")
+	shared, err := SharedTargets(top, paths, locked)
+	return slices.DeleteFunc(Composed(all), func(path string) bool { return slices.Contains(shared, path) }), err
+}
+
 // isUnder tells whether a lock on outer covers path.
 func isUnder(path, outer string) bool {
 	return outer == "." || strings.HasPrefix(path+"/", outer+"/")

@@ -41,14 +41,35 @@ def path_list(paths: Paths) -> list[str]:
 
     A string is one path. Each gets forward slashes, and accents are composed, so that all systems agree.
     """
-    several = [paths] if isinstance(paths, str | PurePath) else paths
-    names = [path.as_posix() if isinstance(path, PurePath) else os.fspath(path) for path in several]
-    names = [name.replace(os.sep, "/") for name in names]
+    names = _names(paths)
     targets = _link_targets(names)
     # If one request has no room for both the links and their targets, only the targets are locked.
     if len(names) + len(targets) > _MAX_PATHS:
         names = [name for name in names if cleaned(name) not in targets]
-    return [unicodedata.normalize("NFC", name) for name in [*names, *targets.values()]]
+    return _composed([*names, *targets.values()])
+
+
+def _names(paths: Paths) -> list[str]:
+    several = [paths] if isinstance(paths, str | PurePath) else paths
+    names = [path.as_posix() if isinstance(path, PurePath) else os.fspath(path) for path in several]
+    return [name.replace(os.sep, "/") for name in names]
+
+
+def _composed(names: Iterable[str]) -> list[str]:
+    return [unicodedata.normalize("NFC", name) for name in names]
+
+
+def _is_under(path: str, outers: Iterable[str]) -> bool:
+    return any(outer == "." or f"{path}/".startswith(f"{outer}/") for outer in outers)
+
+
+def _shared_targets(names: list[str], held: list[str]) -> set[str]:
+    """Return the targets that an unlock of `names` must leave, because another link among `held` leads there."""
+    named, targets = _composed(map(cleaned, names)), _composed(_link_targets(names).values())
+    kept = [path for path in held if not _is_under(path, [*named, *targets])]
+    ends = _composed(end for link in kept for end in _link_targets([link]).values())
+    needed = {target for target in targets if any(_is_under(end, [target]) for end in ends)}
+    return {target for target in needed if not _is_under(target, named)}
 
 
 def check_lockable(paths: Iterable[str]) -> None:
@@ -511,8 +532,12 @@ class LockCalls(Client):
 
         A block unlocks its own paths, so this is for the locks of a program that has crashed. `force` also ends the
         locks of others, and needs the role orchestrator or operator. Without `force`, a lock of another raises Refused.
+        A link's target is unlocked with it, unless you keep another link to it locked.
         """
-        request, count = post("locks/release", paths=path_list(paths), force=force), 0
+        names = _names(paths)
+        shared = _shared_targets(names, await self._own_locks()) if _link_targets(names) and not force else set()
+        unshared = [path for path in path_list(names) if path not in shared]
+        request, count = post("locks/release", paths=unshared, force=force), 0
         while True:
             answer = await self._send(request)
             count += answer.get("unlocked", 0)
@@ -524,6 +549,11 @@ class LockCalls(Client):
             hint = "name only your own paths, or pass force=True as an orchestrator or an operator"
             raise Refused.make("held", message, hint, unlocked=count, locks=answer["locks"])
         return Unlocked(json=answer, count=count)
+
+    async def _own_locks(self) -> list[str]:
+        me = await self._send(get("/v1/whoami"))
+        request = get("locks", holder=me.get("acting_for") or me["principal"])
+        return [row["path"] async for row in self._rows(request, "locks")]
 
     async def locks(
         self, *paths: str | PurePath, holder: str | None = None, waiting: bool = False
