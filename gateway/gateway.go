@@ -37,6 +37,9 @@ func New(node inprocess.Node) inprocess.Gateway {
 func (g *gateway) Close() { g.clients.close() }
 
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if isEditHook(r) {
+		w = &editHookWriter{ResponseWriter: w}
+	}
 	paced := deadlineWriter{w}
 	w = paced
 	w.Header().Set("X-Content-Type-Options", "nosniff") // no browser may take an agent's text for a page

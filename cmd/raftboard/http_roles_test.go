@@ -3,6 +3,7 @@
 package main
 
 import (
+	"encoding/json"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -73,6 +74,17 @@ func TestATokenMadeOverHTTPHasOnlyItsRoleAndScope(t *testing.T) {
 	c = bobs
 	call(bob, 401, "GET", "/no-such-route", "")
 	call(bob, 401, "GET", "/whoami", "")
+
+	// Claude Code tells the model nothing of a hook's error, so the hook before an edit gets a warning in its place.
+	const edit = `{"hook_event_name":"PreToolUse","tool_name":"Edit","tool_input":{"file_path":"a"}}`
+	call(bob, 401, "POST", "/boards/default/hooks/claude-code", edit)
+	for token, warns := range map[string]bool{bob: true, "": true, "${RAFTBOARD_TOKEN}": true, alice: false} {
+		status, body := askHTTP(t, c, "POST", "https://"+addr+"/v1/boards/default/hooks/claude-code", edit,
+			http.Header{"Authorization": {"Bearer " + token}, "Raftboard-Agent": {"scout"}, "Raftboard-Hook": {"PreToolUse"}})
+		if status != 200 || !json.Valid([]byte(body)) || strings.Contains(body, "could not check whether somebody has locked") != warns {
+			t.Errorf("the hook with the token %q: status %d: %s", token, status, body)
+		}
+	}
 
 	commandLine{T: t}.check(os.WriteFile(filepath.Join(dir, "token"), []byte("\ufeff"+alice+"\r\n"), 0o600))
 	if _, errs, status := raftboard(t, dir, nil, "list", "--endpoints", grpcAddr, "--cacert", node.CA, "--token-file", "token"); status != 0 {

@@ -24,6 +24,12 @@ import (
 // than the time after which Claude Code gives up on the hook, which it does without telling the model.
 const checkLocksWithin = 6 * time.Second
 
+// The HTTP hook that runs before an edit sends the header HookHeader with the value BeforeEdit, which is the name of its event.
+const (
+	HookHeader = "Raftboard-Hook"
+	BeforeEdit = "PreToolUse"
+)
+
 // HookEvent is what the hook needs of an event of Claude Code. The rest holds the user's prompts and tool results.
 type HookEvent struct {
 	Name     string
@@ -50,7 +56,7 @@ func ParseHookEvent(body []byte) HookEvent {
 	}
 	_ = json.Unmarshal(body, &in) // the input of another tool may have fields of other types, which stay empty
 	e := HookEvent{Name: in.Name, subagent: in.Subagent != "", dir: in.Dir}
-	if in.Name == "PreToolUse" && slices.Contains([]string{"Edit", "Write", "MultiEdit", "NotebookEdit"}, in.Tool) {
+	if in.Name == BeforeEdit && slices.Contains([]string{"Edit", "Write", "MultiEdit", "NotebookEdit"}, in.Tool) {
 		e.file = cmp.Or(in.Input.File, in.Input.Notebook, in.File, in.Notebook)
 	}
 	return e

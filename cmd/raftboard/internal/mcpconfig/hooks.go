@@ -2,6 +2,7 @@ package mcpconfig
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"runtime"
 	"slices"
@@ -28,7 +29,7 @@ func Hooks(s Server) Config {
 	// With the default timeout, a node that hangs would stop the agent for ten minutes.
 	news, edit := bridgeHook(10), []object{bridgeHook(10)}
 	if s.URL != "" {
-		news, edit = httpHook(s, 6), []object{httpHook(s, 10)}
+		news, edit = httpHook(s, 6, nil), []object{httpHook(s, 10, map[string]string{toolset.HookHeader: toolset.BeforeEdit})}
 		if hasShell := runtime.GOOS != "windows"; hasShell {
 			edit = append(edit, outageHook(s, 10))
 		}
@@ -57,8 +58,9 @@ func bridgeHook(timeoutSeconds int) object {
 		"file_path": "${tool_input.file_path}", "notebook_path": "${tool_input.notebook_path}"}}
 }
 
-func httpHook(s Server, timeoutSeconds int) object {
+func httpHook(s Server, timeoutSeconds int, moreHeaders map[string]string) object {
 	headers := s.headers("${%s}")
+	maps.Copy(headers, moreHeaders)
 	// The path is escaped, because a header holds only ASCII, and because Claude Code would expand a $NAME in it.
 	if s.WorkTree != "" {
 		headers["Raftboard-Work-Tree"] = url.QueryEscape(s.WorkTree)
