@@ -47,7 +47,7 @@ func TestValuesReachTheManifests(t *testing.T) {
 		{"persistence: {size: 200Gi}", `"storage":"200Gi"`, ""},
 		{"backups: {compress: true}", `"RAFTBOARD_BACKUP_COMPRESS","value":"zstd"`, ""},
 		{"backups: {enabled: false}", "", "RAFTBOARD_BACKUP"},
-		{"{backups: {every: 1d, keep: 30, volume: {size: 50Gi, storageClass: cold}}, maintenance: {enabled: true, command: recover, ordinal: 1}}",
+		{"{backups: {every: 1d, keep: 30, volume: {size: 50Gi, storageClass: cold}}, maintenance: {enabled: true, command: recover --yes --at-index 7, ordinal: 1}}",
 			`"value":"1d" "value":"30" "storage":"50Gi"}},"storageClassName":"cold" "claimName":"backups-x-raftboard-1"`, ""},
 		{exampleValues(t, "kubernetes.md", "Values"), `"type":"LoadBalancer" "nodeSelector":{"disk":"ssd"} ["serve","--log-level=debug"]`, ""},
 		{exampleValues(t, "monitoring.md", "In Kubernetes"), `ServiceMonitor "release":"prometheus" main/docs/full-disk.md $labels.instance
@@ -100,6 +100,7 @@ func TestTheChartRefusesBadValues(t *testing.T) {
 		{"{replicas: 5, confirmScaleDownTo: 3}", "set it to 0"},
 		{"maintenance: {command: recover, ordinal: 0}", "needs maintenance.enabled"},
 		{"maintenance: {enabled: true, command: recover}", "set maintenance.ordinal"},
+		{"maintenance: {enabled: true, command: recover --yes, ordinal: 0}", "add --at-index"},
 		{"{maintenance: {enabled: true}, persistence: {retention: {whenScaled: Delete}}}", "would delete every volume"},
 		{"attachments: {bucket: files}", "/attachments/bucket"},
 		{"attachments: {bucket: 's3://files', existingClaim: nfs}", "one store"},

@@ -26,11 +26,15 @@ type recoverFlags struct {
 	cli.ConfirmFlags
 	dir   string
 	force bool
+
+	atIndex    uint64
+	hasAtIndex bool
 }
 
 func (a *app) recoverCommand() *cobra.Command {
 	var f recoverFlags
-	c := cli.Leaf(cli.Verb{Use: "recover", Short: "Rebuild a cluster from one stopped node after losing the majority",
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "recover", Short: "Rebuild a cluster from one stopped node after losing the majority",
 		Long: `Run it with --dry-run on each survivor. Recover only the one with the highest term, and then the
 highest index. Writes that never reached it are lost. Boards and tokens stay, loops end, and held
 items become free. The old data is kept in the data directory. Other nodes then join with empty
@@ -38,6 +42,7 @@ directories. docs/lost-majority.md has all steps.`,
 		Example: `raftboard recover --data-dir /var/lib/raftboard --dry-run`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
+			f.hasAtIndex = c.Flags().Changed("at-index")
 			// A recovery loads as much state as the node held, often in the same container. So it needs a limit on the heap too.
 			if memory, err := platform.Memory(); err == nil {
 				limitHeap(memory)
@@ -50,12 +55,19 @@ directories. docs/lost-majority.md has all steps.`,
 		}})
 	c.Flags().StringVar(&f.dir, "data-dir", cli.DefaultDataDir, "the data directory of the stopped node")
 	c.Flags().BoolVar(&f.force, "force", false, "recover even though a majority of the nodes' addresses answer")
+	c.Flags().Uint64Var(&f.atIndex, "at-index", 0, "recover only if the log still ends at this index, which --dry-run shows (default: at any index)")
 	cli.FromEnv(c.Flags(), "data-dir")
 	f.Declare(c.Flags())
 	return c
 }
 
 func (a *app) recoverFrom(ctx context.Context, s *node.Survivor, f recoverFlags) error {
+	// A recovery raises the index. So a command that is kept and run again, as the Job of a Helm revision is, recovers only once.
+	if hasMovedOn := f.hasAtIndex && s.Index != f.atIndex; hasMovedOn {
+		return &exitcode.Error{Status: exitcode.State,
+			Msg:  fmt.Sprintf("%s was not recovered: its log ends at index %d, not at %d", s.Identity.NodeName, s.Index, f.atIndex),
+			Hint: "if it was recovered before, start the nodes as usual; for a new recovery, give the index that --dry-run shows without --at-index"}
+	}
 	answering := answeringVoters(ctx, s)
 	view := survivorView(s, answering)
 	// Output for a program must be a single document. So if a recovery follows, the view is printed after it, with its outcome.

@@ -61,6 +61,12 @@
   {{- if and .command (or (kindIs "invalid" .ordinal) (ge (int .ordinal) $replicas)) }}
     {{- fail (printf "set maintenance.ordinal to the number of the pod whose volume the command gets, from 0 to %d" (sub $replicas 1)) }}
   {{- end }}
+  {{- /* A rollback creates the Job of its revision again, and skips these checks. So the command itself must refuse a second run. */}}
+  {{- $command := .command | default "" }}
+  {{- $recovers := and (has "recover" (splitList " " $command)) (contains "--yes" $command) }}
+  {{- if and $recovers (not (contains "--at-index" $command)) }}
+    {{- fail "a rollback would repeat this recovery: add --at-index to maintenance.command, with the index that `recover --dry-run` shows" }}
+  {{- end }}
 {{- end }}
 
 {{- if and .Values.prometheusRule.enabled (not .Values.serviceMonitor.enabled) }}
