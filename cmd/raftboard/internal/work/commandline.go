@@ -2,6 +2,7 @@ package work
 
 import (
 	"errors"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -66,7 +67,19 @@ func (l commandLine) check() (path string, err error) {
 	if m := l.doubt(); m != nil {
 		return "", exitcode.Usagef(m.Advice, "%s; if you mean that, put the command into a script file", l.a.g.Mask(m.Cause))
 	}
+	if l.leavesAgentsEndOpen() {
+		return "", exitcode.Usagef("add --require-finish, so that the agent must complete its item; if any exit with 0 is a success, add --require-finish=false",
+			"%s exits with 0 even if it gives up, which would complete its item", filepath.Base(l.command.Argv[0]))
+	}
 	return path, nil
+}
+
+// leavesAgentsEndOpen tells whether the command is a coding agent, and no flag says how it delivers its result.
+func (l commandLine) leavesAgentsEndOpen() bool {
+	name := l.command.Argv[0]
+	// A script such as gemini.py is the user's own, and can exit with an error.
+	isAgentItself := isAgentHost(name) && slices.Contains([]string{"", ".cmd", ".exe"}, strings.ToLower(filepath.Ext(name)))
+	return isAgentItself && !slices.ContainsFunc([]string{"require-finish", "text", "json", "as-file", "batch", "result"}, l.flags.Changed)
 }
 
 // doubt says why a command that could run would not do what was meant, such as finishing every item without its input. It may be nil.
