@@ -15226,6 +15226,7 @@ type ClusterRecord struct {
 	ScrubIndex    uint64 `protobuf:"varint,16,opt,name=scrub_index,json=scrubIndex,proto3" json:"scrub_index,omitempty"`       // the scrub point: each node removes from its disk all that was gone at this entry
 	BackupsIndex  uint64 `protobuf:"varint,17,opt,name=backups_index,json=backupsIndex,proto3" json:"backups_index,omitempty"` // each node replaces its scheduled backups from before this entry
 	SweptIndex    uint64 `protobuf:"varint,18,opt,name=swept_index,json=sweptIndex,proto3" json:"swept_index,omitempty"`       // the last backups_index for which the unused attachments have lost their grace period
+	ScrubWallMs   int64  `protobuf:"varint,19,opt,name=scrub_wall_ms,json=scrubWallMs,proto3" json:"scrub_wall_ms,omitempty"`  // when the scrub point last moved; it only rises (feature level 7)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15382,6 +15383,13 @@ func (x *ClusterRecord) GetBackupsIndex() uint64 {
 func (x *ClusterRecord) GetSweptIndex() uint64 {
 	if x != nil {
 		return x.SweptIndex
+	}
+	return 0
+}
+
+func (x *ClusterRecord) GetScrubWallMs() int64 {
+	if x != nil {
+		return x.ScrubWallMs
 	}
 	return 0
 }
@@ -20880,7 +20888,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x11\n" +
 	"\x04t_ms\x18\x03 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x04 \x01(\x03R\x06wallMs\x12\x18\n" +
-	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xc1\x05\n" +
+	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xe5\x05\n" +
 	"\rClusterRecord\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x02 \x01(\x03R\x06wallMs\x12$\n" +
@@ -20903,7 +20911,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"scrubIndex\x12#\n" +
 	"\rbackups_index\x18\x11 \x01(\x04R\fbackupsIndex\x12\x1f\n" +
 	"\vswept_index\x18\x12 \x01(\x04R\n" +
-	"sweptIndex\"\xab\x04\n" +
+	"sweptIndex\x12\"\n" +
+	"\rscrub_wall_ms\x18\x13 \x01(\x03R\vscrubWallMs\"\xab\x04\n" +
 	"\bCounters\x12\x12\n" +
 	"\x04sets\x18\x01 \x01(\x04R\x04sets\x12\x18\n" +
 	"\aappends\x18\x02 \x01(\x04R\aappends\x12\x18\n" +

@@ -70,7 +70,7 @@ func cloneCluster(c *boardpb.ClusterRecord) *boardpb.ClusterRecord {
 		LeaderTerm: c.LeaderTerm, LeaderId: c.LeaderId, Leaderships: c.Leaderships, Nodes: c.Nodes,
 		Restores: c.Restores, Credentials: c.Credentials, MemoryBudgetBytes: c.MemoryBudgetBytes, MemoryFloorBytes: c.MemoryFloorBytes,
 		AttachmentGraceMs: c.AttachmentGraceMs, DiskBudgetBytes: c.DiskBudgetBytes, ScrubIndex: c.ScrubIndex, BackupsIndex: c.BackupsIndex,
-		SweptIndex: c.SweptIndex,
+		SweptIndex: c.SweptIndex, ScrubWallMs: c.ScrubWallMs,
 	}
 }
 

@@ -4,7 +4,9 @@ import boardpb "raftboard/fsm/pb"
 
 // MoveScrubPoint asks each node to remove from its disk all that is gone after this log entry, whose index it returns.
 func (s *State) MoveScrubPoint() uint64 {
-	s.SetCluster(func(c *boardpb.ClusterRecord) { c.ScrubIndex = s.applied })
+	// The file of one board has no log index, so only the time tells whether it is older.
+	wall := s.Wall()
+	s.SetCluster(func(c *boardpb.ClusterRecord) { c.ScrubIndex, c.ScrubWallMs = s.applied, max(c.ScrubWallMs, wall) })
 	return s.applied
 }
 

@@ -77,13 +77,14 @@ raftboard snapshot restore drill.snap --dry-run`,
 	c.Flags().StringSliceVar(&only, "only", nil, "restore only these boards (default: all in the file)")
 	c.Flags().BoolVar(&newCluster, "new-cluster", false, "accept a backup that another cluster made")
 	c.Flags().BoolVar(&withCredentials, "with-credentials", false, "also restore the tokens and client certificates that this cluster lacks")
-	c.Flags().BoolVar(&withErased, "with-erased", false, "accept a backup that is older than an erasure, and brings that text back")
+	declareWithErased(c, &withErased)
 	yes.Declare(c.Flags())
 	return c
 }
 
 func (a *app) boardImportCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
+	var withErased bool
 	c := cli.Leaf(cli.Verb{Use: "import FILE", Short: "Restore a board that board snapshot or board close saved (operators only)",
 		Long: whatARestoreDoes,
 		Example: `raftboard board create juno
@@ -106,10 +107,28 @@ raftboard board import juno.jsonl --yes`,
 				return err
 			}
 			file.files = &head.files
+			newest, err := c.Boards(ctx)
+			if err != nil {
+				return cli.Refused(err)
+			}
+			// The file does not name its cluster, and one from another may hold the same text.
+			if precedesErasure := head.WallMs < newest.GetCluster().GetScrubWallMs(); precedesErasure && !withErased {
+				return olderThanErasure()
+			}
 			return a.restore(ctx, c, file, []*storedBoard{head.stored}, nil, yes)
 		}})
+	declareWithErased(c, &withErased)
 	yes.Declare(c.Flags())
 	return c
+}
+
+func declareWithErased(c *cobra.Command, withErased *bool) {
+	c.Flags().BoolVar(withErased, "with-erased", false, "accept a backup that is older than an erasure, and brings that text back")
+}
+
+func olderThanErasure() error {
+	return exitcode.Usagef("take a newer backup, or add --with-erased and erase those records again afterwards",
+		"the backup is older than an erasure in this cluster, so it may bring erased text back")
 }
 
 // checkOrigin refuses a snapshot of another cluster, and one of this cluster that may hold erased text, unless a flag accepts that.
@@ -138,8 +157,7 @@ func (a *app) checkOrigin(ctx context.Context, c *client.Client, header *boardpb
 	case !isOwn && !acceptOther:
 		return exitcode.Usagef("say so with --new-cluster", "the snapshot is of another cluster: none of its nodes is a node of this one")
 	case precedesErasure && !acceptErased:
-		return exitcode.Usagef("take a newer backup, or add --with-erased and erase those records again afterwards",
-			"the backup is older than an erasure in this cluster, so it may bring erased text back")
+		return olderThanErasure()
 	}
 	return nil
 }
