@@ -116,7 +116,7 @@ func buildRestored(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) 
 		}
 		if errors.Is(err, state.ErrLevel) {
 			return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest", Message: fmt.Sprintf("board %s cannot be restored: %v", o.Name, err)},
-				hint.New("upgrade all nodes first; {status} shows which ones hold the level back"))
+				hint.RaiseLevel())
 		}
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest",
 			Message: fmt.Sprintf("the parts are not board %s at rev %d: %v", o.Name, o.Rev, err), Hint: "begin the restore again, from a file that is whole"}

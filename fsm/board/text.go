@@ -256,7 +256,8 @@ func explainCode(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("a value of %d bytes, the limit is %d (setting max_value_bytes)", r.Got, r.Limit),
 			"store a reference, or raise the setting, on the key's namespace if that has its own: {board-settings}"
 	case boardpb.Code_CODE_RESET:
-		return fmt.Sprintf("this board is another incarnation (%s, at rev %d): what you know of its numbers does not hold", r.Incarnation, r.Rev), "start again from a fresh read or a watch from a snapshot"
+		return fmt.Sprintf("this board is another incarnation (%s, at rev %d): what you know of its numbers does not hold", r.Incarnation, r.Rev),
+			"it was restored or created again, so restart your worker, or begin your read or watch afresh"
 	case boardpb.Code_CODE_BAD_REQUEST:
 		if r.Field == fieldGeneration {
 			return fmt.Sprintf("generation %d of %s was never granted; the newest is %d", r.YourGeneration, r.Key, r.Generation), "name the generation that claim answered"

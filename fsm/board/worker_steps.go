@@ -10,6 +10,7 @@ import (
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 	"raftboard/internal/testing/planted"
 )
 
@@ -118,8 +119,8 @@ func whyDoubtfulResult(l *boardpb.Lease) (rows []WhyRow) {
 // run them in vain. If generation is 0, the item need not be held.
 func CheckStepsRead(b *state.Board, key string, generation uint64, names []string) *boardpb.Result {
 	if !b.AtLevel(state.Level5) {
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: key, Hint: "upgrade all nodes, and let the level rise",
-			Message: fmt.Sprintf("steps need feature level 5, and the cluster is at level %d", b.Cluster().Level)}
+		return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: key,
+			Message: fmt.Sprintf("steps need feature level 5, and the cluster is at level %d", b.Cluster().Level)}, hint.RaiseLevel())
 	}
 	if len(names) > boardpb.MaxStepsAtOnce {
 		return bad("name", "give at most %d names at a time, not %d", boardpb.MaxStepsAtOnce, len(names))

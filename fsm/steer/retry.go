@@ -36,9 +36,7 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	if !retryIsNarrowerThanUnpark(x) {
 		// A finished claim without a post often guards something that must happen once, so a pattern does not undo it.
 		r.takesUnposted = r.single() || len(op.Items.Keys) > 0
-		// A supervisor gives items another chance, but discards nobody's results or saved steps.
-		discards := op.Dependents || op.ForgetSteps || op.Outdated || op.FromStep != ""
-		r.mayUnpark = state.HasRole(x.Command().Actor, boardpb.Role_ROLE_SUPERVISOR) && !discards
+		r.mayUnpark = isUnparkOfSupervisor(x.Command())
 	}
 	// An earlier step or command may have retried an item and left its dependents, so visit items of any status.
 	r.anyStatus = op.Dependents
@@ -60,6 +58,14 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	}
 	visitsUnselected := func(l *boardpb.Lease) bool { return (op.Dependents || r.onlyForgets(l)) && r.mayChange(l) }
 	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, visitsUnselected)
+}
+
+// isUnparkOfSupervisor tells whether a command is a retry that needs no more than the role supervisor. A supervisor gives items
+// another chance, but discards nobody's results or saved steps.
+func isUnparkOfSupervisor(c *boardpb.Command) bool {
+	op := c.GetRetryItems()
+	discards := op.GetDependents() || op.GetForgetSteps() || op.GetOutdated() || op.GetFromStep() != ""
+	return op != nil && !discards && state.HasRole(c.Actor, boardpb.Role_ROLE_SUPERVISOR)
 }
 
 // onlyForgets tells whether an item is in the queue already, so that the retry only drops the saved steps of its job.

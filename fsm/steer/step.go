@@ -2,6 +2,7 @@ package steer
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"raftboard/fsm/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 const (
@@ -132,7 +134,7 @@ func (s *step) letsSleep(l *boardpb.Lease) bool {
 // mayChange tells whether the caller is an administrator or has posted an item. The poster of a job's item may also
 // cancel the job's children. It may not edit them, because the edited input would pass for what the worker wrote.
 func (s *step) mayChange(l *boardpb.Lease) bool {
-	if s.isAdmin || s.mayUnpark && (l.Status() == parked || l.Status() == delayed) {
+	if s.isAdmin || s.mayUnpark && canBeUnparked(l) {
 		return true
 	}
 	if s.takesUnposted && !l.Posted { // its record may still name the poster of an item that was deleted
@@ -140,6 +142,20 @@ func (s *step) mayChange(l *boardpb.Lease) bool {
 	}
 	return board.Poster(s.x, l) == board.Caller(s.x) ||
 		s.x.Command().GetCancelItems() != nil && l.Lineage.GetParentPoster() == board.Caller(s.x)
+}
+
+func canBeUnparked(l *boardpb.Lease) bool { return l.Status() == parked || l.Status() == delayed }
+
+// notAllowed refuses an item that the caller may not change. If only the feature level is in the way, the text says so. The code
+// stays, because the board records it.
+func (s *step) notAllowed(l *boardpb.Lease) *boardpb.Result {
+	refused := board.NotPoster(s.x, l)
+	if retryIsNarrowerThanUnpark(s.x) && isUnparkOfSupervisor(s.x.Command()) && canBeUnparked(l) {
+		refused.Message = fmt.Sprintf("%s was posted by %s; a supervisor may retry it from feature level %d on, and the cluster is at level %d",
+			l.Key, refused.Holder, state.Level7, s.x.Cluster().Level)
+		hint.Set(refused, hint.RaiseLevel())
+	}
+	return refused
 }
 
 // inScope tells whether the caller's token covers an item. That is known only of those that the caller has named.
@@ -228,7 +244,7 @@ func (s *step) refuse(extraStatus boardpb.ItemStatus) *boardpb.Result {
 	case !s.isItem(l):
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: s.items.Pattern, Field: board.FieldItem}
 	case !s.mayChange(l):
-		return board.NotPoster(s.x, l)
+		return s.notAllowed(l)
 	// The item is selected, or this is a cancel and the item is cancelled already.
 	case s.selects(l), extraStatus == cancelled && l.Cancelled:
 		return nil

@@ -131,7 +131,7 @@ func (a *app) preview(ctx context.Context, b *client.Board, targets []string) er
 		return nil
 	}
 	a.console.Out.Out = io.Discard // programs expect one document
-	return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "this would erase "+summary(found)+", and nothing was erased", "to erase them for good, add --yes")
+	return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "this would erase "+summary(found)+", and nothing was erased", "to erase for good all that matches by then, add --yes")
 }
 
 func (a *app) erase(ctx context.Context, b *client.Board, targets []string) error {
