@@ -9,6 +9,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )
@@ -48,6 +49,23 @@ func TestAListInPartsKeepsItsPrerequisites(t *testing.T) {
 		c.call(200, "POST /items", `{"key":"claims/a","value":1,"expected_dependents":1,"skip_existing":true,"backlog":{"id":"x","total":2}}`)
 		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), "{}")
 		c.call(200, "POST /purge", `{"pattern":"claims/*"}`).want(`{"purged":0,"needed":1}`)
+	})
+}
+
+func TestOneOpenListTooManyIsToldToMakeRoom(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		const firstPart = `{"key":"claims/l%[1]d/a","value":1,"skip_existing":true,"backlog":{"id":"l%[1]d","total":2}}`
+		for i := range state.MaxOpenLists {
+			c.call(200, "POST /items", fmt.Sprintf(firstPart, i))
+		}
+		oneMore := fmt.Sprintf(firstPart, state.MaxOpenLists)
+		c.call(413, "POST /items", oneMore).want(`{"field":"open_lists","next_step":"make_room"}`)
+		if listed := c.call(200, "GET /queues", "").body; !strings.Contains(listed, `"claims/l7/a"`) {
+			t.Errorf("an interrupted list is not among the queues: %s", listed)
+		}
+		c.call(200, "POST /queues", `{"pattern":"claims/l7/a","open":false}`)
+		c.call(200, "POST /items", oneMore)
 	})
 }
 

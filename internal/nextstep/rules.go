@@ -122,7 +122,7 @@ var rules = []rule{
 	{after: "timeout", when: field(boardpb.FieldAssigned), step: "other_work", tool: "To see whether any work is left for you, call {bb_claims}"},
 	{after: "timeout", when: field(boardpb.FieldFinished), step: "stop", tool: "No more work is coming, so you can stop. To check, " + look},
 	{after: "wrong_state", when: field(boardpb.FieldCancelled, "if_generation", "rule_version", "schedule_version"), step: "look"},
-	{after: "too_large", when: field("rules"), step: "make_room"},
+	{after: "too_large", when: field("rules", "open_lists"), step: "make_room"},
 
 	// Locks on paths.
 	{after: "not_ready", when: field(boardpb.FieldDeadlock), step: "unlock",
