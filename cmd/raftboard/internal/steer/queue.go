@@ -367,7 +367,7 @@ raftboard queue finish 'claims/*'`},
 		summary: func(c ruleChange) string {
 			switch wasOpen := c.before.GetRule().GetOpen(); {
 			case !wasOpen && c.changed:
-				return c.pattern + " was not open; the items that come after it no longer wait for a first match"
+				return c.pattern + " was not open; any unfinished posts within it are given up, and the items that come after it no longer wait for a first match"
 			case !wasOpen:
 				return c.pattern + " was not open"
 			}
