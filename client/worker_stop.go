@@ -91,8 +91,8 @@ func (l *Lease) seenStop() error {
 	return nil
 }
 
-// watchedContext tells its stopWatch when somebody learns that it has ended. A context that is derived from it receives from Done
-// for as long as it lives, so a call that the stop interrupts counts too, and one that was over before does not.
+// watchedContext tells its stopWatch when somebody learns that it has ended. A context that is derived from it learns that
+// only for as long as it lives, so a call that the stop interrupts counts too, and one that was over before does not.
 type watchedContext struct {
 	context.Context
 	watch *stopWatch
@@ -121,6 +121,11 @@ func (c *watchedContext) Done() <-chan struct{} {
 		c.bell.ring()
 	}
 	return c.bell.channel
+}
+
+// AfterFunc spares each derived context a goroutine. The package context calls Err in f, which notes the stop.
+func (c *watchedContext) AfterFunc(f func()) (stop func() bool) {
+	return context.AfterFunc(c.Context, f)
 }
 
 func (c *watchedContext) Err() error {

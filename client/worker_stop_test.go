@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -119,6 +120,25 @@ func TestALockShowsItsJobAnOutageOnlyUntilItIsUnlocked(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAContextThatAJobDerivesNeedsNoGoroutine(t *testing.T) {
+	const derived = 1000
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true}
+		b.wantError(workIn(t.Context(), b, "job", opts, func(ctx context.Context, _ *client.Lease) ([]byte, error) {
+			before := runtime.NumGoroutine()
+			for range derived {
+				_, cancel := context.WithCancel(ctx)
+				defer cancel()
+			}
+			if started := runtime.NumGoroutine() - before; started > derived/2 {
+				t.Errorf("%d contexts have started %d goroutines", derived, started)
+			}
+			return nil, nil
+		}), nil)
+	})
 }
 
 // workIn runs work as a job, as the one step of a job, or as a batch.
