@@ -21,7 +21,8 @@ import (
 // KeepOptions are the options of [Lease.UploadResult] and [Lease.UploadKept].
 type KeepOptions struct {
 	TransferOptions
-	// Kind separates programs that work on the same items, but cannot use each other's results.
+	// Kind separates programs that work on the same items, but cannot use each other's results. Only [Lease.UploadKept] with
+	// the same Kind finds an output that has one.
 	Kind string
 	// Command, if set, is the job's command line. A result that was refused is stored only for the command that has made it, because
 	// another one may be its correction. If that result still cannot be stored, its item is parked again, and the job does not run.
@@ -41,12 +42,24 @@ type outputSource struct {
 // ofWork are the options under which Work keeps the results of a function that does not look for kept output itself.
 func ofWork() KeepOptions { return KeepOptions{Kind: "Board.Work"} }
 
+// forWorker returns the options under which the next attempt looks for an output. Its worker does that, unless the function does.
+func (l *Lease) forWorker(opts KeepOptions) KeepOptions {
+	source, w := l.output.Load(), l.loop.worker
+	functionLooks := source != nil && source.opts.Kind != ofWork().Kind
+	workerLooks := w != nil && !w.opts.FinishesKept && !functionLooks
+	if workerLooks && opts.Kind == "" {
+		opts.Kind = ofWork().Kind
+	}
+	return opts
+}
+
 // UploadResult is [Lease.UploadDir] for work that must not be done twice. It returns the argument done, with the files below dir as
-// its Attachments. If the files cannot be stored, it saves dir and that argument in a private folder below TMPDIR, where
-// [Lease.UploadKept] finds them. This moves dir. The error and the attempt's progress then say where the files are.
+// its Attachments. If the files cannot be stored, it saves dir and that argument in a private folder below TMPDIR, where the next
+// attempt's worker or [Lease.UploadKept] finds them. This moves dir. The error and the attempt's progress then say where the files are.
 //
 // Once that folder has 1,000 outputs or 20 GiB, a worker waits for the store instead, or stops if that cannot help.
 func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts KeepOptions) (_ Done, err error) {
+	opts = l.forWorker(opts)
 	l.output.Store(&outputSource{opts: opts, dir: dir})
 	done.Attachments, err = l.uploadOutputs(ctx, dir, opts.TransferOptions, kept.IsFull)
 	if err == nil || errors.Is(err, ErrItemCancelled) {
@@ -65,9 +78,9 @@ func (l *Lease) Keep(done Done, dir string, opts KeepOptions, cause error) error
 	if w := l.loop.worker; w != nil {
 		w.stopIfKeptIsFull()
 	}
-	place := l.keptAt(opts)
+	place := l.keptAt(l.forWorker(opts))
 	out := kept.Output{Key: l.Key(), Task: l.taskHash(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
-		After: record.GetAfter(), Command: kept.Hash(opts.Command)}
+		After: record.GetAfter(), Command: kept.Hash(opts.Command), Hidden: opts.Hidden}
 	if refused := resultOf(cause); refused.GetCode() == boardpb.Code_CODE_TOO_LARGE {
 		isAboutResult := len(done.Result) > 0 && refused.GetGot() == uint64(len(done.Result)) // the refusal of a file may name no size
 		out.TooLarge = done.Draft == nil && isAboutResult
@@ -180,6 +193,10 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		l.logCause(errors.New("the job runs again, because its kept output is from another command line"))
 		return done, false, nil
 	}
+	isByWorker := opts.Kind == ofWork().Kind
+	if isByWorker {
+		opts.Hidden = out.Hidden
+	}
 	out.Generation = l.Generation()
 	// Record this attempt's generation with the output. An item lists only its last few attempts, so after a long outage the method
 	// continues would no longer find the old generation.
@@ -209,8 +226,9 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		err = fmt.Errorf("%w: %w", kept.ErrNotRunAgain, err)
 	// The output is refused for good, but the job may not run again either. The error below parks the item again.
 	case l.FinishOnly() && isPermanent(err):
-	// Only a person can settle hidden files, and the job would just make them again.
-	case resultOf(err).GetField() == attachfile.FieldHidden:
+	// Only a person can settle hidden files, and the job would just make them again. But a worker learns of that choice only by
+	// running the job.
+	case resultOf(err).GetField() == attachfile.FieldHidden && !isByWorker:
 	// The fault may lie with this output, and the attempt is still running, so the job can make a new one.
 	case !blameless(err) && ctx.Err() == nil && l.ownContext().Err() == nil:
 		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))

@@ -19,11 +19,17 @@ func TestAResultThatFindsNoRoomIsStoredLaterWithoutItsJob(t *testing.T) {
 	tooLarge.MaxValueBytes, roomy.MaxValueBytes = 1000, 1<<20
 	result := []byte(`"` + strings.Repeat("x", 100_000) + `"`)
 	for name, tight := range map[string]*boardpb.BoardSettings{"too large": tooLarge, "full": full} {
-		for _, how := range []string{"plain", "batch", "with a file"} {
+		for _, how := range []string{"plain", "batch", "with a file", "with a file, without UploadKept"} {
 			t.Run(name+"/"+how, func(t *testing.T) {
 				withOwnTemp(t, func(t *testing.T) {
 					b, runs := newJobBoard(t, 1, tight, "jobs/a"), 0
 					job := func(ctx context.Context, l *client.Lease) (client.Done, error) {
+						if how == "with a file, without UploadKept" {
+							runs++
+							dir := dirWith(t, "out", ".env")
+							defer func() { _ = os.RemoveAll(dir) }()
+							return l.UploadResult(ctx, client.Done{Result: result}, dir, client.KeepOptions{Hidden: client.HiddenSkip})
+						}
 						if how != "with a file" {
 							runs++
 							return client.Done{Result: result}, nil
@@ -61,7 +67,7 @@ func TestAResultThatFindsNoRoomIsStoredLaterWithoutItsJob(t *testing.T) {
 					mustBe(t, err, nil)
 					stored := got.GetEntry()
 					hasFile := len(stored.GetAttachments()) == 1
-					if runs != 1 || string(stored.GetValue()) != string(result) || hasFile != (how == "with a file") {
+					if runs != 1 || string(stored.GetValue()) != string(result) || hasFile != strings.HasPrefix(how, "with a file") {
 						t.Errorf("after %d runs, the result has %d bytes and the files %v", runs, len(stored.GetValue()), stored.GetAttachments())
 					}
 					if left, _ := filepath.Glob(kept.Root() + "/*"); len(left) > 0 {
@@ -71,6 +77,26 @@ func TestAResultThatFindsNoRoomIsStoredLaterWithoutItsJob(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAJobWithoutUploadKeptCanSettleItsHiddenFiles(t *testing.T) {
+	withOwnTemp(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, jobSettings(0, 0), "jobs/a")
+		work := func(hidden client.Hidden) error {
+			return b.Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+				return l.UploadResult(ctx, client.Done{}, dirWith(t, "out", ".env"), client.KeepOptions{Hidden: hidden})
+			})
+		}
+		if work("") == nil {
+			t.Fatal("the board took a hidden file")
+		}
+		_, err := b.Retry(t.Context(), client.Selection{Keys: []string{"jobs/a"}}, client.RetryOptions{})
+		mustBe(t, err, nil)
+		mustBe(t, work(client.HiddenSkip), nil)
+		if left, _ := filepath.Glob(kept.Root() + "/*"); len(left) > 0 {
+			t.Errorf("%v is still kept", left)
+		}
+	})
 }
 
 func TestAWorkerThatStopsInAnOutageKeepsItsResult(t *testing.T) {

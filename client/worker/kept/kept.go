@@ -33,8 +33,9 @@ type Output struct {
 	ResultsKey  string
 	Cites       []string
 	FromStdout  bool
-	Command     string // a hash of the command line that has made it, if it has one
-	TooLarge    bool   // the board has refused the size of Result
+	Command     string            // a hash of the command line that has made it, if it has one
+	TooLarge    bool              // the board has refused the size of Result
+	Hidden      attachfile.Hidden // what the job has chosen for its hidden files
 	// Attachments are files of the result that were uploaded, and of which this machine has no copy.
 	Attachments []*boardpb.Attachment
 	// Draft is what the job has printed, as long as no result could be made of it. It lies in a file of its own.
