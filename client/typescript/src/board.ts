@@ -416,8 +416,7 @@ export class Board {
     const list = [paths].flat();
     const hasPaths = list.length > 0 && list.every((path) => path && typeof path === "string");
     if (!hasPaths || typeof fn !== "function") throw new TypeError("call lock(paths, async (signal) => result, options)");
-    const signal = options.signal ?? this.#signalOfJob();
-    return new Lock(this.#session, list, { ...options, signal }).run(fn);
+    return this.#untilStopped(options.signal, (signal) => new Lock(this.#session, list, { ...options, signal }).run(fn));
   }
 
   /**
@@ -560,8 +559,9 @@ export class Board {
     return this.#result({ key, outdated: options.outdated || undefined }, deadlineAfter(options.timeoutMs), options.signal);
   }
 
-  #result<Result>(posted: api.Answer, deadline: number, signal?: AbortSignal, named?: Attempt): Promise<Result> {
-    return awaitResult(this.#session, posted, deadline, { signal: signal ?? this.#signalOfJob(named), headers: this.#origin(named) });
+  #result<Result>(posted: api.Answer, deadline: number, given?: AbortSignal, named?: Attempt): Promise<Result> {
+    const headers = this.#origin(named);
+    return this.#untilStopped(given, (signal) => awaitResult<Result>(this.#session, posted, deadline, { signal, headers }), named);
   }
 
   /**
@@ -895,6 +895,10 @@ export class Board {
   }
 
   async #callTool(name: string, body: unknown, given?: AbortSignal): Promise<string> {
+    return this.#untilStopped(given, (signal) => this.#sendTool(name, body, signal));
+  }
+
+  async #sendTool(name: string, body: unknown, signal?: AbortSignal): Promise<string> {
     this.#refuseUnscopedTools();
     const postsWithoutKeys = name === "bb_post" && isObject(body) && Boolean(body.to);
     const guessed = postsWithoutKeys ? this.#guessedAttempt() : this.#guessedAgent();
@@ -904,7 +908,6 @@ export class Board {
       guessed.complain(OWN_TOOLS);
     }
     const attempt = this.#attempt();
-    const signal = given ?? this.#signalOfJob();
     const waits = this.#waits(attempt);
     if (waits?.ending) return waits.refuse();
     if (!this.#namedAgent && !attempt) this.#ownAgent ??= `typescript-${randomName()}`;
@@ -1012,12 +1015,25 @@ export class Board {
     return this.#bound ?? this.#guessedAttempt();
   }
 
-  /** What stops a call of a job. The context of a batch names only its first job, whose cancel must not stop the others. */
-  #signalOfJob(known = this.#bound): AbortSignal | undefined {
-    if (known) return known.lease.handOutSignal();
-    const guessed = this.#guessedAttempt();
-    const own = guessed?.lease.handOutSignal();
-    return guessed?.batch?.signal ?? own;
+  /**
+   * Runs a call under the signal that was given, or else under that of its job. The job has seen the stop only if that comes during the
+   * call. The context of a batch names only its first job, whose cancel must not stop the others.
+   */
+  async #untilStopped<T>(given: AbortSignal | undefined, call: (signal?: AbortSignal) => Promise<T>, known = this.#bound): Promise<T> {
+    const attempt = known ?? this.#guessedAttempt();
+    if (given || !attempt) return call(given);
+    const batch = known ? undefined : attempt.batch;
+    const signal = batch?.signal ?? attempt.lease.job.signal;
+    const noteStop = () => {
+      for (const lease of batch ? attempt.lease.together : [attempt.lease]) lease.handOutSignal();
+    };
+    if (signal.aborted) noteStop();
+    signal.addEventListener("abort", noteStop);
+    try {
+      return await call(signal);
+    } finally {
+      signal.removeEventListener("abort", noteStop);
+    }
   }
 
   /** The attempt that the context names, unless this client is bound. It may be the wrong one, so it never gets a post or a wait. */

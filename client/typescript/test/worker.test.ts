@@ -128,11 +128,19 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
   });
 
   const untilStopped = (job: Job) => until(() => job.step(`probe ${Math.random()}`, () => false).catch(() => true));
-  const stoppedJobs: Record<string, [(job: Job) => unknown, string]> = {
+  const failAtAbort = (signal: AbortSignal) => once(signal, "abort").then(() => signal.throwIfAborted());
+  const endedCalls = async ({ board, key }: Job, place: string) => {
+    await board.result(key, { timeoutMs: 0 }).catch(() => {});
+    if (place !== "batch") await (await board.tools()).bb_inbox?.execute({}); // A batch has no tools.
+    await board.lock(key, () => assert.fail("this spares the lock its last renewal")).catch(() => {});
+  };
+  const stoppedJobs: Record<string, [(job: Job, place: string) => unknown, string]> = {
     "looks at its signal": [aborted, "again"],
     "combines its signal with another": [(job) => once(AbortSignal.any([job.signal]), "abort"), "again"],
     "skips a step that does not begin": [untilStopped, "again"],
     "catches the error of a call": [(job) => job.board.postAndWait("claims/x/nobody", 1).catch(() => {}), "again"],
+    "has its lock cut short": [(job) => job.board.lock(job.key, failAtAbort).catch(() => {}), "again"],
+    "has ended its calls before": [(job, place) => endedCalls(job, place).then(() => setTimeout(3500)), "first"],
     "never looks": [() => setTimeout(3500), "first"],
   };
   for (const [name, [outlastLease, expected]] of Object.entries(stoppedJobs)) {
@@ -143,7 +151,7 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
         const relay = await startRelay(t, node, (route) => route === "heartbeat" && !isOver && "lose");
         const compute = async (job: Job) => {
           if (isOver) return "again";
-          await outlastLease(job);
+          await outlastLease(job, place);
           isOver = true;
           return "first";
         };
