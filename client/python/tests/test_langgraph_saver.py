@@ -281,6 +281,20 @@ def test_a_checkpoint_needs_nothing_older_than_itself_where_keys_expire(on_keys,
         put(saver, {}, second, **DELTA)
 
 
+def test_a_checkpoint_whose_older_parts_have_expired_does_not_load(on_keys, board):
+    saver = on_keys(board)
+    first = put(saver, {"text": noise(1)})
+    older_keys = stored(board)
+    shares_chunks = put(saver, {"text": noise(1)}, first)
+    has_delta = put(saver, {}, first, **DELTA)
+    board.erase(*older_keys)
+    with pytest.raises(raftboard.Error, match="has lost its chunk"):
+        on_keys(board).get_tuple(shares_chunks)
+    with pytest.raises(raftboard.Error, match="has lost the history"):
+        on_keys(board).get_tuple(has_delta)
+    assert saver.get_tuple(first) is None
+
+
 def test_chunks_that_another_saver_deleted_are_sent_again(new_saver):
     saver = new_saver()
     parent = put(saver, {"text": noise(2)}, put(saver, {"text": noise(1)}))

@@ -307,6 +307,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         metadata = self._values.load(about["metadata"])
         if any(metadata.get(name) != value for name, value in wanted.items()):
             return None
+        await self._run(thread.check_history(rows[0], about))
         tasks = [[await self._run(thread.load(row, member)) for member in ("about", "data")] for row in rows[1:]]
         tasks.sort(key=lambda task: (task[0]["path"], task[0]["task"]))
         writes = [(task["task"], *self._values.load(write)) for task, data in tasks for write in data.values()]

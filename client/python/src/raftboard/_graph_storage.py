@@ -495,10 +495,23 @@ class Thread(Records):
                 return await write(Row(name))
             await retried(read_and_write)
 
+    async def check_history(self, row: Row, about: Object) -> None:
+        """Raise Changed if a checkpoint needs a parent that is gone. LangGraph would take the rest for the whole."""
+        if not row.value.get("needs"):
+            return
+        # Pruning may leave such a checkpoint without its parent, for the sake of the one delta channel that it holds.
+        ends_a_history = not set(about["deltas"]).isdisjoint(about["channels"])
+        if ends_a_history and not await self.expires():
+            return
+        if not (await self.place.read(f"{self.folder_of(about['namespace'], about['parent'])}/checkpoint")).value:
+            message = f"{row.name} has lost the history of a delta channel"
+            raise Changed.make("not_found", message, "remove the thread with delete_thread")
+
     async def copy_to(self, target: "Thread", thread_id: str) -> None:
         for group in reversed(checkpoints(await self.place.below(self.folder))):
             for row in reversed(group):  # A checkpoint appears after all that it rests on.
                 about = await self.load(row, "about") | {"thread": thread_id}
+                await self.check_history(row, about)
                 await target.put(about, await self.load(row, "data"), copied=True)
 
     async def prune(self, *, keep_latest: bool = False, runs: frozenset[str] | None = None) -> None:
