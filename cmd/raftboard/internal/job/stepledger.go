@@ -53,12 +53,42 @@ func (l stepLedger) Begin(name string) (steps.Call, steps.Use, error) {
 		time.Sleep(time.Millisecond)
 	}
 	call := &stepCall{dir: l.dir, id: filepath.Base(marker.Name()), marker: marker, eventFile: l.dir.eventFileOf(l.lease, name)}
+	if _, err := marker.WriteString(name); err != nil { // for CutOffUnended
+		call.Close()
+		return nil, steps.First, err
+	}
 	use, err := call.begin()
 	if err != nil {
 		call.Close()
 		return nil, use, err
 	}
 	return call, use, nil
+}
+
+// CutOffUnended returns the names of the attempt's steps that were killed or still run, and have not been tried again. Whatever their
+// processes emit from now on becomes a gap.
+func (d StepDir) CutOffUnended(lease *boardpb.LeaseRef) []string {
+	return d.cutOff(lease, func(string) bool { return false })
+}
+
+// CutOffKilled is CutOffUnended for a process of the job, which may belong to a step that still runs.
+func (d StepDir) CutOffKilled(lease *boardpb.LeaseRef) []string { return d.cutOff(lease, d.runs) }
+
+func (d StepDir) cutOff(lease *boardpb.LeaseRef, isSpared func(call string) bool) (names []string) {
+	if d == NoDir {
+		return nil
+	}
+	markers, _ := os.ReadDir(d.path(runningSteps)) // the directory is missing until the first step runs
+	for _, marker := range markers {
+		name, _ := os.ReadFile(d.path(runningSteps, marker.Name())) // a call that ends removes its marker
+		call := stepCall{id: marker.Name(), eventFile: d.eventFileOf(lease, string(name))}
+		_, running, _ := call.replay()
+		if _, isUnended := running[call.id]; isUnended && !isSpared(call.id) {
+			_ = os.WriteFile(call.CutOffFile(), nil, 0o644) // readers get a gap for this step anyway
+			names = append(names, string(name))
+		}
+	}
+	return names
 }
 
 type stepCall struct {

@@ -86,6 +86,9 @@ func isStorageProblem(refused *boardpb.Result, err error) bool {
 func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bool) error {
 	cmd := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}
 	if inJob {
+		if err := a.dropKilledSteps(ctx); err != nil {
+			return err
+		}
 		own := &boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}
 		cmd.WithReport = attemptinfo.CountsReport(own, countFileOf(own).Read().Unsent())
 	}

@@ -88,6 +88,25 @@ func (a *app) warnOfUnsent(held lease.Handle, refusal error) {
 	a.attemptOfStep(held).Warn("readers miss output that the board has refused: " + cli.Plain(a.console.ErrorText(cli.Refused(refusal))))
 }
 
+// dropKilledSteps is dropUnendedSteps for a job that completes its item itself, which leaves its worker no lease for that.
+func (a *app) dropKilledSteps(ctx context.Context) error {
+	held, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE"))
+	if hasLease := err == nil; !hasLease {
+		return nil
+	}
+	for _, name := range job.OwnStepDir().CutOffKilled(held.Ref()) {
+		if err := a.dialForJob(); err != nil {
+			return err
+		}
+		// An idempotency key that the caller has given is for the completion.
+		_, err := held.Attach(a.remote.Conn, a.g.Board).Do(client.WithIdempotencyKey(ctx, ""), gapForStep(held.Ref(), name))
+		if isUnanswered(err) {
+			return cli.Refused(err)
+		}
+	}
+	return nil
+}
+
 // streamOf returns a stream into the pieces of a job. The output has been paid for, so a refusal for which the board shows its
 // readers a gap is only a warning. Any other ends the stream with an error.
 func (a *app) streamOf(ctx context.Context, loop *client.Loop, held lease.Handle) *job.TextStream {

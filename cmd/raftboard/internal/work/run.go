@@ -215,6 +215,9 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	job.StepDirOf(files.in).Finish(moving, ending, files.show)
 	storing, stopStoring := context.WithTimeout(ctx, max(cli.LastWords, a.g.Timeout)) // unlike a worker, run does not wait out an outage
 	storePendingSteps(storing, files.in, lease, files.show)
+	if ending == nil {
+		dropUnendedSteps(storing, files.in, lease, files.show)
+	}
 	stopStoring()
 	stopCounts()
 	unsent := job.CountFileOf(files.in, lease.For()).Read().Unsent()

@@ -136,6 +136,9 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	for _, item := range given {
 		storePendingSteps(w.aborted, dirs.In(), item.Lease, w.display.sayLost)
 		answer, answered := answers[item.Lease.Key()]
+		if succeeded := answered && answer.Err == nil; succeeded {
+			dropUnendedSteps(w.aborted, dirs.In(), item.Lease, w.display.sayLost)
+		}
 		if err := count(item.Lease, answer.Counts); err != nil {
 			uncounted := fmt.Errorf("a count of %s was not stored: %w", item.Lease.Key(), err)
 			// Sums and budgets would miss the cost of a done item.

@@ -260,6 +260,9 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	runner.Argv, runner.Dir = argv, place.Dir
 	printed, err := runner.Run(ctx, input, place.Env, log)
 	storePendingSteps(w.aborted, files.in, lease, w.display.sayLost)
+	if err == nil {
+		dropUnendedSteps(w.aborted, files.in, lease, w.display.sayLost)
+	}
 	done, err := files.outcome(client.Done{Draft: printed, FromStdout: true}, err)
 	return done, files.afterPermanent(ctx, afterRefusedChild(files.in, w.explain(lease, err)))
 }
