@@ -109,7 +109,9 @@ export class Lease {
 
   /** Whether the job was stopped because no node renewed the lease in time. */
   get hasRunOut(): boolean {
-    return !this.loss && hasCode(this.job.signal.reason, "lease_expired");
+    // A renewal can hear of the worker's own release before the answer to that arrives.
+    const wasTaken = this.loss && this.cause !== "released";
+    return !wasTaken && hasCode(this.job.signal.reason, "lease_expired");
   }
 
   /** Returns the signal for the job's own use. Nothing tells whether code that has a signal acts on it, so it is assumed to. */

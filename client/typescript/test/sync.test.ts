@@ -137,7 +137,10 @@ describe("requests of a worker", { concurrency: 4, timeout: 60_000 }, () => {
     const { board, options } = await freshBoard(node);
     await post(board, 1);
     let isRunning = false;
-    const relay = await startRelay(t, node, (route) => route === "heartbeat" && isRunning && "lose");
+    const relay = await startRelay(t, node, (route, nth) => {
+      if (route === "release" && nth === 1) return "slow"; // So a renewal hears of that release before its answer arrives.
+      return route === "heartbeat" && isRunning && "lose";
+    });
     const job = async (job: Job) => {
       isRunning = true;
       await until(() => job.signal.aborted);
