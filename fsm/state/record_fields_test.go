@@ -23,7 +23,7 @@ func TestNoPlaceLacksAStoredField(t *testing.T) {
 	t.Run("record_folded.go", foldingKeepsEveryField)
 	t.Run("level.go", level6StoresOnlyReleasedFields)
 	t.Run("decisions", func(t *testing.T) {
-		const decided = 1811
+		const decided = 1812
 		if got := countStoredFields(func(protoreflect.FieldDescriptor) bool { return false }); got != decided {
 			t.Errorf(`the stored fields have changed. Go through this list, and then set decided to %d:
 sound.go: a field with a valid range needs a check, which guards imports
