@@ -133,28 +133,36 @@ func (k *Lock) Unlock(ctx context.Context) error {
 // Unlock ends the loop's locks on and below some paths, and answers as [Board.Unlock] does. It first ends the context of each [Lock]
 // that has one of these paths. The other paths of that Lock are then no longer renewed, and expire.
 func (l *Loop) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
-	paths, err := opts.names(paths, func() ([]string, error) { return l.b.ownLocks(ctx, l.id) })
-	if err != nil {
-		return nil, err
+	names, err := opts.names(paths, func() ([]string, error) { return l.b.ownLocks(ctx, l.id) })
+	if err != nil { // the Locks end all the same, but not those that may only share a target
+		names = workpath.Spellings(paths, workpath.PerCommand)
 	}
-	opts.Literal = true // paths has the targets of the links now
+	opts.Literal = true // names has the targets of the links now
 	defer l.beginUnlock()()
-	ended := slices.DeleteFunc(l.Leases(), func(lease *Lease) bool { return !opts.ends(paths, lease) })
+	ended := slices.DeleteFunc(l.Leases(), func(lease *Lease) bool { return !opts.ends(names, lease) })
 	for _, lease := range ended {
 		lease.finish() // the board does not report the end of a lock that the loop itself has unlocked
 	}
-	return l.sendUnlock(ctx, paths, opts, ended)
+	if err != nil {
+		l.letExpire(ended)
+		return nil, err
+	}
+	return l.sendUnlock(ctx, names, opts, ended)
 }
 
-// sendUnlock sends the unlock. If that fails, it stops renewing the leases in ended, so that they expire.
+// sendUnlock sends the unlock. If that fails, it lets the leases in ended expire.
 func (l *Loop) sendUnlock(ctx context.Context, paths []string, opts UnlockOptions, ended []*Lease) (*boardpb.Result, error) {
 	res, err := l.writes.Unlock(ctx, paths, opts)
 	if err != nil {
-		for _, lease := range ended {
-			l.addLetGo(lease.For())
-		}
+		l.letExpire(ended)
 	}
 	return res, err
+}
+
+func (l *Loop) letExpire(leases []*Lease) {
+	for _, lease := range leases {
+		l.addLetGo(lease.For())
+	}
 }
 
 // UnlockOptions are the options of Unlock.

@@ -66,3 +66,25 @@ func TestAnUnlockLeavesATargetToWhichAnotherLockedLinkLeads(t *testing.T) {
 		}
 	})
 }
+
+func TestAnUnlockOfALinkEndsItsLockAlthoughTheBoardCannotBeAsked(t *testing.T) {
+	needs.Symlinks(t)
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.Mkdir(".git", 0o700), os.Symlink("target", "link")); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		l := newJobBoard(t, 1, jobSettings(0, 0)).loop()
+		lock, res, err := l.Lock(t.Context(), []string{"link"}, client.LockOptions{})
+		ok(t, "lock", res, err)
+		cancelled, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := l.Unlock(cancelled, []string{"link"}, client.UnlockOptions{}); err == nil {
+			t.Error("an unlock that was never sent gave no error")
+		}
+		synctest.Wait()
+		if lock.Context().Err() == nil {
+			t.Error("the lock is still renewed")
+		}
+	})
+}
