@@ -152,7 +152,7 @@ func (b *Branch) judge(ctx context.Context, v view) error {
 		return b.stop(v, otherRepository)
 	case v.head == "":
 		return b.stop(v, "the branch was deleted")
-	case refused != nil && refused.tip == t.Commit && refused.head == v.head:
+	case refused.standsFor(v):
 		return refused.stop
 	}
 	// b.followed is the last tip that passed these checks. The new tip must contain it, unless landing was started anew since.
@@ -220,7 +220,7 @@ func (b *Branch) advance(ctx context.Context, isInLine bool) (view, error) {
 		canFastForward, err := b.clone.contains(ctx, v.tip.Commit, v.head)
 		commit := v.tip.Commit
 		if err == nil && !canFastForward {
-			if b.Check != "" && !isInLine {
+			if needsCheck := b.Check != "" || v.tip.Checked; needsCheck && !isInLine {
 				return v, errNeedsLine
 			}
 			commit, err = b.merge(ctx, v)

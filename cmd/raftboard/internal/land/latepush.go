@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"raftboard/client"
 	"raftboard/internal/concurrent"
@@ -13,10 +14,31 @@ import (
 // A person may push after an item's last check, and before the worker moves the branch. The item is done by then, so its commit stays
 // as it is, and is merged with the push. Two changes that pass alone may fail together, so that merge has to pass the check too.
 
-// refusedMerge remembers a merge that failed, so that it is not tried again until the tip or the branch moves.
+// retryMergeAfter is how long a refusal stands if neither the tip nor the branch moves. A setup or a check may have failed by chance.
+const retryMergeAfter = 5 * time.Minute
+
+// refusedMerge remembers a merge that failed.
 type refusedMerge struct {
 	tip, head string
+	at        time.Time
 	stop      *StoppedError
+}
+
+func (r *refusedMerge) standsFor(v view) bool {
+	return r != nil && r.tip == v.tip.Commit && r.head == v.head && time.Since(r.at) < retryMergeAfter
+}
+
+// tryMerge returns a *StoppedError if the tip needs a merge that is neither possible for this process nor under way in another.
+func (b *Branch) tryMerge(ctx context.Context, v view) error {
+	if canFastForward, err := b.clone.contains(ctx, v.tip.Commit, v.head); canFastForward || err != nil {
+		return err
+	}
+	line, err := b.readLine(ctx)
+	if isBeingChecked := v.tip.Checked && len(line) > 0; isBeingChecked || err != nil {
+		return err
+	}
+	_, err = b.merge(ctx, v)
+	return err
 }
 
 // merge joins the tip with what a person pushed while that tip was on its way to the branch. It returns a *StoppedError unless the
@@ -63,7 +85,7 @@ func (a *attempt) checkMerge(ctx context.Context, v view, commit string) error {
 func (b *Branch) refuseMerge(v view, cause, remedy string) *StoppedError {
 	stop := b.stop(v, cause)
 	stop.NextStep = fmt.Sprintf("On that branch, run git pull --no-rebase %s %s, %s and push. Landing then goes on", b.clone.target(), v.tip.Ref, remedy)
-	b.refusedMerge.Store(&refusedMerge{v.tip.Commit, v.head, stop})
+	b.refusedMerge.Store(&refusedMerge{v.tip.Commit, v.head, time.Now(), stop})
 	return stop
 }
 

@@ -144,9 +144,10 @@ func (a *attempt) moveTip(ctx context.Context, old tip) error {
 	pushing, cancel := a.partingContext(ctx)
 	defer cancel()
 	if a.publish(pushing, c.base, next.Commit, next, slices.Collect(maps.Keys(a.passingRefs))...) != nil {
-		a.leaveLine(afterwards) // the item is done, so its place may not outlast the check of a merge
-		_, err := a.catchUp(pushing)
-		a.warn(afterwards, err) // the item is done, and any worker tries again
+		// The item is done, and any worker tries again. The check of a merge is left to that, because it may take longer than a push.
+		if _, err := a.advance(pushing, outsideLine); !errors.Is(err, errNeedsLine) {
+			a.warn(afterwards, err)
+		}
 	} else if a.clone.do(pushing, "update-ref", "-d", a.ownRef()) == nil { // otherwise a sweep removes them
 		clear(a.passingRefs)
 	}

@@ -61,7 +61,7 @@ func (b *Branch) stateAt(ctx context.Context, t tip) (State, error) {
 	if t.stored == nil { // the board has no tip
 		v, err = b.fetchView(ctx)
 	} else if v, err = b.look(ctx); err == nil && !v.holdsTip {
-		_, err = b.merge(ctx, v) // to see whether it may be pushed
+		err = b.tryMerge(ctx, v)
 	}
 	s := State{Tip: v.tip.Commit, Head: v.head, Refs: b.refs(), HoldsTip: v.holdsTip, tip: v.tip}
 	if err != nil && !errors.As(err, &s.Stopped) {

@@ -23,8 +23,9 @@ func (a *app) landingCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "landing BRANCH", Short: "Compare a branch of work --git with the board, or resume landing on it",
 		Long: `Run it in a clone. The board holds the tip, which is the commit of the last done item, and workers
 move the branch there. They stop if the branch was rewritten or deleted, if a person's push conflicts
-with the tip, and after a restore or a fork. landing then names the cause and the items that only
-one side has, and exits with 4. "raftboard claims" shows the items that wait to land.
+with the tip or fails the check with it, and after a restore or a fork. landing then names the
+cause and the items that only one side has, and exits with 4. "raftboard claims" shows the items
+that wait to land.
 
 After a restore, --mark-done completes the items that the branch already has. After a forced push,
 the items that build on a dropped one wait until you retry that one, or give --accept-dropped.`,
