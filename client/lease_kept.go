@@ -56,6 +56,7 @@ func (l *Lease) forWorker(opts KeepOptions) KeepOptions {
 // UploadResult is [Lease.UploadDir] for work that must not be done twice. It returns the argument done, with the files below dir as
 // its Attachments. If the files cannot be stored, it saves dir and that argument in a private folder below TMPDIR, where the next
 // attempt's worker or [Lease.UploadKept] finds them. This moves dir. The error and the attempt's progress then say where the files are.
+// Make it the job's last call, because that attempt completes the item with them, and does not run the job.
 //
 // Once that folder has 1,000 outputs or 20 GiB, a worker waits for the store instead, or stops if that cannot help.
 func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts KeepOptions) (_ Done, err error) {

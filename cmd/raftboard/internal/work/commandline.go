@@ -127,7 +127,8 @@ func (l commandLine) filler(path string) func(input []byte) ([]string, error) {
 // signs are that the call never mentions $RAFTBOARD_IN, where the files are, and that the item has no other input or the
 // command has failed. An agent under --require-finish is told where the files are.
 func (l commandLine) mayMissFiles(input []byte, failed bool) bool {
-	knowsOfFiles := l.has("require-finish") || strings.Contains(strings.Join(l.command.Argv, " "), "RAFTBOARD_IN")
+	requiresFinish, _ := l.flags.GetBool("require-finish") // both work and run have the flag
+	knowsOfFiles := requiresFinish || strings.Contains(strings.Join(l.command.Argv, " "), "RAFTBOARD_IN")
 	return !knowsOfFiles && (string(input) == "null" || failed)
 }
 
