@@ -60,8 +60,8 @@ test("every screen opens in Firefox, and a dialog writes", async (t) => {
 
   // An empty list proves nothing unless a fault would show in it.
   await evaluate(() => {
-    document.body.append(Object.assign(document.createElement("script"), { textContent: "0" }));
+    document.body.append(Object.assign(document.createElement("style"), { textContent: "p {}" }));
     setTimeout(() => JSON.parse("planted"));
   });
-  await eventually(() => assert.match(faults.toSorted().join("\n"), /SyntaxError.*script-src\S* refused inline/s));
+  await eventually(() => assert.match(faults.toSorted().join("\n"), /SyntaxError.*style-src\S* refused inline/s));
 });
