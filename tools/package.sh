@@ -69,7 +69,7 @@ stage() {
   mkdir "$1"
   go build -trimpath -buildvcs=false -ldflags "-s -w -X main.linked=$version" -o "$1/" ./cmd/raftboard
   notices >"$1/THIRD-PARTY-NOTICES.txt"
-  git ls-files -z '*.md' docs client/example*_test.go client/typed/boardtest/example_test.go \
+  git ls-files -z '*.md' docs client/examples client/example*_test.go client/typed/boardtest/example_test.go \
     client/python/{pyproject.toml,backend,src} client/typescript/{package.json,package-lock.json,tsconfig.json,src} \
     deploy/{systemd,helm,nginx,compose*.yaml} ':!*/testdata/*' | xargs -0 cp --no-preserve=mode --parents -t "$1"
   find "$1" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
