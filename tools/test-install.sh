@@ -36,8 +36,10 @@ diff -r raftboard_*/client/python unpacked/usr/share/raftboard/python
 "$python" -m pip --isolated install --quiet --no-index --target site raftboard_*/client/python
 PYTHONPATH=site "$python" -S -c 'from raftboard import Board'
 
+# A call of a generic function in Go looks like a link.
+without_code() { sed -e '/^```/,/^```/d' -e 's/`[^`]*`//g' "$1"; }
 find raftboard_*/ -name '*.md' | while read -r page; do
-  for link in $(grep -oP '\]\(\K[\w./-]+(?=[)#])' "$page" || true); do
+  for link in $(without_code "$page" | grep -oP '\]\(\K[\w./-]+(?=[)#])' || true); do
     test -e "${page%/*}/$link" || { echo "$page links to $link, which the package lacks" >&2 && exit 1; }
   done
 done
