@@ -110,8 +110,11 @@ func (c *jobCluster) wantWithinReserve() {
 
 func (c *jobCluster) cancelAndTime(pattern string) {
 	c.t.Helper()
+	// A cancel waits for the records of earlier posts, which takes longer than a call's default time on a busy machine.
+	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Minute)
+	defer cancel()
 	began := time.Now()
-	_, err := c.board.Cancel(c.t.Context(), client.Selection{Pattern: pattern}, client.CancelOptions{})
+	_, err := c.board.Cancel(ctx, client.Selection{Pattern: pattern}, client.CancelOptions{})
 	check(c.t, err)
 	c.t.Logf("cancel %s took %.2f s", pattern, time.Since(began).Seconds())
 }
