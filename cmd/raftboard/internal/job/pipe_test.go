@@ -3,14 +3,32 @@
 package job
 
 import (
-	"bytes"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
 
+// sharedText can be read while a pipe goes on copying to it.
+type sharedText struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (s *sharedText) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.text.Write(p)
+}
+
+func (s *sharedText) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.text.String()
+}
+
 func TestAPipeCatchesUpAndGoesOn(t *testing.T) {
-	var got bytes.Buffer
+	var got sharedText
 	p, err := pipeTo(&got)
 	if err != nil {
 		t.Fatal(err)
