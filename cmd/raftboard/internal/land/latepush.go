@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"raftboard/client"
@@ -44,7 +45,10 @@ func (b *Branch) tryMerge(ctx context.Context, v view) error {
 // merge joins the tip with what a person pushed while that tip was on its way to the branch. It returns a *StoppedError unless the
 // merge may be pushed.
 func (b *Branch) merge(ctx context.Context, v view) (commit string, err error) {
-	err = b.inScratchTree(ctx, v.head, b.OwnEnv, func(a *attempt) error {
+	// The setup and the check may rely on these variables. The attempt has ended, so they get no lease, and no slot is theirs.
+	_, id := parseAttemptRef(v.tip.Ref)
+	ofItem := []string{"RAFTBOARD_KEY=" + id.Key, fmt.Sprint("RAFTBOARD_GENERATION=", id.Generation), "RAFTBOARD_SLOT=0"}
+	err = b.inScratchTree(ctx, v.head, slices.Concat(b.OwnEnv, ofItem), func(a *attempt) error {
 		t := a.tree
 		err := t.git.mechanical().do(ctx, "merge", "--no-ff", "--no-verify-signatures", "-m", "Merge landed work into "+b.Name, v.tip.Commit)
 		conflicts, err := t.conflictsAfter(ctx, err)
