@@ -26,7 +26,12 @@ type refusedMerge struct {
 }
 
 func (r *refusedMerge) standsFor(v view) bool {
-	return r != nil && r.tip == v.tip.Commit && r.head == v.head && time.Since(r.at) < retryMergeAfter
+	if r == nil {
+		return false
+	}
+	isSameMerge := r.tip == v.tip.Commit && r.head == v.head
+	isRecent := time.Since(r.at) < retryMergeAfter
+	return isSameMerge && isRecent
 }
 
 // tryMerge returns a *StoppedError if the tip needs a merge that is neither possible for this process nor under way in another.
