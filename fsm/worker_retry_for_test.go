@@ -174,6 +174,34 @@ func TestASlowSlotHoldsBackOnlyUntriedItemsOnceItsTimeIsUp(t *testing.T) {
 	}
 }
 
+func TestASlowSlotKeepsItsPausesWhileAnotherCanRetryItsItems(t *testing.T) {
+	for level, want := range map[uint32]string{state.Level6: "claims/1", state.Level7: boardpb.FieldSlotPaused} {
+		dead := queueOfItemsAt(t, level, 5).retryingSlots("1", 2, 100_000)[0]
+		for range 5 {
+			dead.ends("fail", dead.claimForADay())
+		}
+		dead.now += 200_000
+		dead.ends("fail", dead.claimForADay())
+		dead.gets(want)
+	}
+}
+
+func TestASlowSlotGivesLastTriesWithoutPausesOnceItsTimeIsUp(t *testing.T) {
+	slots := queueOfItems(t, 5).retryingSlots("1", 2, 3000)
+	slow, other := slots[0], slots[1]
+	for _, slot := range []*queueRig{slow, other, other, slow} {
+		for range 5 {
+			slot.ends("fail", slot.claimForADay())
+		}
+		slot.now += 10_000
+	}
+	for n := range 5 {
+		if key := fmt.Sprint("claims/", n); !slow.isParked(key) {
+			t.Error(slow.board().Lease(key))
+		}
+	}
+}
+
 func TestAnItemThatKillsItsWorkerTakesNoOthersWithIt(t *testing.T) {
 	for _, policy := range []string{"", "ride_out_ms: 60000", "retry_for_ms: 60000"} {
 		for _, expires := range []bool{false, true} {

@@ -97,7 +97,7 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	// The common case ends early: nobody backs off, and the first item has had no attempt.
 	mayBackOff := isFailing(worker) || isFailing(slot)
 	if RetryForMs(loop) > 0 {
-		mayBackOff = retrySlotOf(x, loop, loop.Process.GetSlot()).holdsBack(claim.First)
+		mayBackOff = retrySlotOf(x, loop, loop.Process.GetSlot()).holdsBack(newFleet(x, loop), claim.First)
 	}
 	if !mayBackOff && len(x.Lease(claim.First).Previous) == 0 {
 		return Choice{Key: claim.First}

@@ -30,6 +30,9 @@ func countsAheadWriteLog(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 // sameCountsAreStoredAgain tells whether totals that have not changed rewrite the item's counts, which adds up its unlisted attempts.
 func sameCountsAreStoredAgain(x *state.Txn) bool { return !x.AtLevel(state.Level7) }
 
+// slowSlotsTakeAllRetries tells whether a slot that has long been slow takes retries without pauses, even if others are not slow.
+func slowSlotsTakeAllRetries(b Board) bool { return !b.AtLevel(state.Level7) }
+
 // Rules that ended with level 6.
 
 // zeroCountsGoUnnoted tells whether a job that reports a count of 0 looks like one that has not reported that count.

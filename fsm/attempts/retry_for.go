@@ -26,7 +26,7 @@ func (c *chooser) chooseWithRetryFor() {
 	}
 	paused, leftToOthers := false, false
 	skips := func(key string) bool {
-		if pauseMs > 0 && slot.holdsBack(key) {
+		if pauseMs > 0 && slot.holdsBack(fleet, key) {
 			paused = true
 			return true
 		}
@@ -37,7 +37,7 @@ func (c *chooser) chooseWithRetryFor() {
 	c.chooseFirst(skips)
 	switch {
 	case c.Key != "":
-		if slot.holdsBack(c.Key) {
+		if slot.holdsBack(fleet, c.Key) {
 			// The slot is slow, so this item is a probe: it shows whether the slot works again.
 			c.Key = c.likeliestToSucceed(slot, skips)
 			c.probes = append(c.probes, slot.streak)

@@ -111,7 +111,12 @@ func (f *fleet) leavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
 	if own == otherWorker {
 		return nil
 	}
-	return f.findSlot(l, func(w fleetWorker, slot uint32) bool { return f.rank(l, w, slot) < own })
+	return f.findBetterSlot(l, own)
+}
+
+// findBetterSlot returns the worker of a slot whose rank for the retry of an item is better than a given one, or nil.
+func (f *fleet) findBetterSlot(l *boardpb.Lease, than int) *boardpb.Loop {
+	return f.findSlot(l, func(w fleetWorker, slot uint32) bool { return f.rank(l, w, slot) < than })
 }
 
 // isWorthWaiting tells whether an item may still wait for a better slot. The wait begins when the pause after its failure is over.

@@ -76,18 +76,25 @@ func (s retrySlot) strikesIn(group string) uint32 {
 }
 
 // holdsBack tells whether an item has to wait for the slot's pauses. A worker retries a failed item for the time RetryForMs(s.worker). Once the
-// slot has been slow for that long, only untried items wait, so that the retried items come to an end.
-func (s retrySlot) holdsBack(key string) bool {
+// slot has been slow for that long, a retried item that has no better slot no longer waits, so that it comes to an end. The others
+// do: a broken slot is always free, and would fail them into long pauses while the healthy slots are busy.
+func (s retrySlot) holdsBack(fleet *fleet, key string) bool {
 	if !s.isSlowFor(key) {
 		return false
 	}
-	return s.board.T()-s.streak.BackOffTMs < RetryForMs(s.worker) || s.board.Lease(key).GetRetries() == nil
+	if s.board.T()-s.streak.BackOffTMs < RetryForMs(s.worker) {
+		return true
+	}
+	l := s.board.Lease(key)
+	isUntried := l.GetRetries() == nil
+	return isUntried || !slowSlotsTakeAllRetries(s.board) && fleet.findBetterSlot(l, slowSlot) != nil
 }
 
 // HoldsBackOnAllSlots tells whether an item has to wait for the pauses of each slot of a worker with retry_for_ms.
 func HoldsBackOnAllSlots(b Board, worker *boardpb.Loop, key string) bool {
+	fleet := newFleet(b, worker)
 	for number := range slotCount(worker) {
-		if !retrySlotOf(b, worker, number).holdsBack(key) {
+		if !retrySlotOf(b, worker, number).holdsBack(fleet, key) {
 			return false
 		}
 	}
@@ -122,7 +129,7 @@ func noteSlotFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 	switch {
 	case sameBatch:
 		return
-	case s.holdsBack(l.Key):
+	case s.holdsBack(newFleet(x, loop), l.Key):
 		streak.Probes++ // Probes counts the failures of a slow slot, each of which doubles its pause
 	case leaseinfo.UsedAttempts(l) == 1: // this was the item's first attempt
 		s.addStrike(l.Key)
