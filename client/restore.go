@@ -25,7 +25,8 @@ type Restorer struct {
 // or from a snapshot. It takes the role operator. One restore runs at a time in a cluster:
 // beginning another one ends this one, and so do 15 minutes of silence. Nothing changes before
 // Finish, and to give it up takes nothing.
-// The new board's schedules are paused; see [Board.ResumeSchedule].
+// The new board's schedules are paused; see [Board.ResumeSchedule]. Unlike `raftboard board import`, it does not know
+// how old the records are, so it cannot refuse those from before an erasure.
 func (c *Client) RestoreBoard(name string) *Restorer {
 	return &Restorer{c: c, board: name, id: randomHex(16)}
 }
