@@ -177,12 +177,22 @@ func TestASlowSlotHoldsBackOnlyUntriedItemsOnceItsTimeIsUp(t *testing.T) {
 func TestASlowSlotKeepsItsPausesWhileAnotherCanRetryItsItems(t *testing.T) {
 	for level, want := range map[uint32]string{state.Level6: "claims/1", state.Level7: boardpb.FieldSlotPaused} {
 		dead := queueOfItemsAt(t, level, 5).retryingSlots("1", 2, 100_000)[0]
+		dead.now += halfAnHourMs
 		for range 5 {
 			dead.ends("fail", dead.claimForADay())
 		}
 		dead.now += 200_000
 		dead.ends("fail", dead.claimForADay())
 		dead.gets(want)
+
+		dead.now += 101_000 // The other slot has not asked for five minutes. Its job may be waiting for these very items.
+		for range 3 {
+			got := dead.claimForADay()
+			if got.Attempts != 2 {
+				t.Fatal(got)
+			}
+			dead.ends("fail", got)
+		}
 	}
 }
 

@@ -119,9 +119,18 @@ func (f *fleet) findBetterSlot(l *boardpb.Lease, than int) *boardpb.Loop {
 	return f.findSlot(l, func(w fleetWorker, slot uint32) bool { return f.rank(l, w, slot) < than })
 }
 
-// isWorthWaiting tells whether an item may still wait for a better slot. The wait begins when the pause after its failure is over.
+// expectsFastSlot tells whether a slot that is not slow may soon retry an item. A broken slot is always free, so it would otherwise fail
+// the retries into long pauses while the others are busy. The hope has a limit, because their jobs may be waiting for the item.
+func (f *fleet) expectsFastSlot(l *boardpb.Lease) bool {
+	return f.waitedMs(l) < longestRetryPauseMs && f.findBetterSlot(l, slowSlot) != nil
+}
+
+// waitedMs is the time since the end of the pause after an item's failure. It is below 0 if somebody has ended the pause early.
+func (f *fleet) waitedMs(l *boardpb.Lease) int64 { return f.board.T() - l.EndedTMs - l.Retries.PauseMs }
+
+// isWorthWaiting tells whether an item may still wait for a better slot.
 func (f *fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
-	waitedMs := f.board.T() - l.EndedTMs - l.Retries.PauseMs // below 0 if somebody has ended the pause early
+	waitedMs := f.waitedMs(l)
 	switch {
 	// HandedOver means that the item has failed on a slot that has never succeeded. So it waits longer for a second slot.
 	case !last && l.Retries.HandedOver:

@@ -76,8 +76,7 @@ func (s retrySlot) strikesIn(group string) uint32 {
 }
 
 // holdsBack tells whether an item has to wait for the slot's pauses. A worker retries a failed item for the time RetryForMs(s.worker). Once the
-// slot has been slow for that long, a retried item that has no better slot no longer waits, so that it comes to an end. The others
-// do: a broken slot is always free, and would fail them into long pauses while the healthy slots are busy.
+// slot has been slow for that long, retried items wait only in the hope of a better slot, so that they come to an end.
 func (s retrySlot) holdsBack(fleet *fleet, key string) bool {
 	if !s.isSlowFor(key) {
 		return false
@@ -87,7 +86,7 @@ func (s retrySlot) holdsBack(fleet *fleet, key string) bool {
 	}
 	l := s.board.Lease(key)
 	isUntried := l.GetRetries() == nil
-	return isUntried || !slowSlotsTakeAllRetries(s.board) && fleet.findBetterSlot(l, slowSlot) != nil
+	return isUntried || !slowSlotsTakeAllRetries(s.board) && fleet.expectsFastSlot(l)
 }
 
 // HoldsBackOnAllSlots tells whether an item has to wait for the pauses of each slot of a worker with retry_for_ms.
@@ -126,10 +125,12 @@ func noteSlotFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 	streak := s.streak
 	// An item that was granted before the loop's last failure was in the same batch, and a batch counts only once.
 	sameBatch := streak.Loop == l.Loop && l.Rev < streak.Rev
+	// A held item no longer shows how long it has waited, which holdsBack needs for a retry.
+	wasProbe := !slowSlotsTakeAllRetries(x) && s.isSlowFor(l.Key) && streak.ProbeKey == l.Key && streak.ProbeGeneration == l.Generation
 	switch {
 	case sameBatch:
 		return
-	case s.holdsBack(newFleet(x, loop), l.Key):
+	case wasProbe || s.holdsBack(newFleet(x, loop), l.Key):
 		streak.Probes++ // Probes counts the failures of a slow slot, each of which doubles its pause
 	case leaseinfo.UsedAttempts(l) == 1: // this was the item's first attempt
 		s.addStrike(l.Key)
