@@ -206,7 +206,7 @@ func (b *Branch) stop(v view, cause string) *StoppedError {
 const inLine, outsideLine = true, false
 
 // advance returns a view in which the branch contains the tip. Outside the landing line, it returns errNeedsLine rather than run a check.
-func (b *Branch) advance(ctx context.Context, isInLine bool) (view, error) {
+func (b *Branch) advance(ctx context.Context, isInLine bool, slot int) (view, error) {
 	var refused error
 	for n := 0; ; n++ {
 		v, err := b.look(ctx)
@@ -223,7 +223,7 @@ func (b *Branch) advance(ctx context.Context, isInLine bool) (view, error) {
 			if needsCheck := b.Check != "" || v.tip.Checked; needsCheck && !isInLine {
 				return v, errNeedsLine
 			}
-			commit, err = b.merge(ctx, v)
+			commit, err = b.merge(ctx, v, slot)
 		}
 		if err != nil {
 			return v, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"time"
 
@@ -17,6 +18,9 @@ import (
 
 // retryMergeAfter is how long a refusal stands if neither the tip nor the branch moves. A setup or a check may have failed by chance.
 const retryMergeAfter = 5 * time.Minute
+
+// noSlot stands in where no attempt makes the merge. It is a number that every worker has, because a check may choose a GPU by it.
+const noSlot = 0
 
 // refusedMerge remembers a merge that failed.
 type refusedMerge struct {
@@ -43,17 +47,20 @@ func (b *Branch) tryMerge(ctx context.Context, v view) error {
 	if isBeingChecked := v.tip.Checked && len(line) > 0; isBeingChecked || err != nil {
 		return err
 	}
-	_, err = b.merge(ctx, v)
+	_, err = b.merge(ctx, v, noSlot)
 	return err
 }
 
 // merge joins the tip with what a person pushed while that tip was on its way to the branch. It returns a *StoppedError unless the
-// merge may be pushed.
-func (b *Branch) merge(ctx context.Context, v view) (commit string, err error) {
-	// The setup and the check may rely on these variables. The attempt has ended, so they get no lease, and no slot is theirs.
+// merge may be pushed. slot is that of the caller, because the check may derive a port from it.
+func (b *Branch) merge(ctx context.Context, v view, slot int) (commit string, err error) {
+	// The setup and the check may rely on these variables. The item's attempt has ended, so they get no lease, and none of its files.
 	_, id := parseAttemptRef(v.tip.Ref)
-	ofItem := []string{"RAFTBOARD_KEY=" + id.Key, fmt.Sprint("RAFTBOARD_GENERATION=", id.Generation), "RAFTBOARD_SLOT=0"}
-	err = b.inScratchTree(ctx, v.head, slices.Concat(b.OwnEnv, ofItem), func(a *attempt) error {
+	ofItem := []string{"RAFTBOARD_KEY=" + id.Key, fmt.Sprint("RAFTBOARD_GENERATION=", id.Generation), fmt.Sprint("RAFTBOARD_SLOT=", slot),
+		"RAFTBOARD_ATTEMPT=1", "RAFTBOARD_NEEDS_FILE=" + os.DevNull}
+	dirs := b.Guard.MakeDirs()
+	defer func() { b.warn(ctx, dirs.Remove()) }()
+	err = b.inScratchTree(ctx, v.head, slices.Concat(b.OwnEnv, ofItem, dirs.Env()), func(a *attempt) error {
 		t := a.tree
 		err := t.git.mechanical().do(ctx, "merge", "--no-ff", "--no-verify-signatures", "-m", "Merge landed work into "+b.Name, v.tip.Commit)
 		conflicts, err := t.conflictsAfter(ctx, err)
@@ -73,7 +80,9 @@ func (b *Branch) merge(ctx context.Context, v view) (commit string, err error) {
 
 func (a *attempt) checkMerge(ctx context.Context, v view, commit string) error {
 	if a.Check == "" && v.tip.Checked {
-		return a.refuseMerge(v, "somebody's push and a done item have not passed a worker's --check together", "make the check pass")
+		stop := a.refuseMerge(v, "somebody's push and a done item have not passed a worker's --check together", "make the check pass")
+		stop.NextStep = "Start a worker with --check, or merge them yourself. " + stop.NextStep
+		return stop
 	}
 	if a.Check == "" {
 		return nil
@@ -104,7 +113,7 @@ var errNeedsLine = errors.New("the merge has to be checked in the landing line")
 // checked, it takes the line, because checks may not run side by side. Whoever has the line meanwhile checks that merge too.
 func (b *Branch) catchUp(ctx context.Context) (view, error) {
 	for {
-		v, err := b.advance(ctx, outsideLine)
+		v, err := b.advance(ctx, outsideLine, noSlot)
 		if !errors.Is(err, errNeedsLine) {
 			return v, err
 		}
@@ -127,6 +136,6 @@ func (b *Branch) advanceIfLineIsFree(ctx context.Context) (v view, busy bool, er
 	if _, busy, err = tryLock(ctx, loop, b.linePath(), []string{b.linePath()}, client.LockOptions{}); busy || err != nil {
 		return v, busy, err
 	}
-	v, err = b.advance(ctx, inLine)
+	v, err = b.advance(ctx, inLine, noSlot)
 	return v, false, err
 }

@@ -145,7 +145,7 @@ func (a *attempt) moveTip(ctx context.Context, old tip) error {
 	defer cancel()
 	if a.publish(pushing, c.base, next.Commit, next, slices.Collect(maps.Keys(a.passingRefs))...) != nil {
 		// The item is done, and any worker tries again. The check of a merge is left to that, because it may take longer than a push.
-		if _, err := a.advance(pushing, outsideLine); !errors.Is(err, errNeedsLine) {
+		if _, err := a.advance(pushing, outsideLine, a.Lease.Slot()); !errors.Is(err, errNeedsLine) {
 			a.warn(afterwards, err)
 		}
 	} else if a.clone.do(pushing, "update-ref", "-d", a.ownRef()) == nil { // otherwise a sweep removes them
@@ -162,7 +162,7 @@ func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
 		if err := a.followUntilFirst(ctx); err != nil {
 			return view{}, err
 		}
-		v, err := a.advance(ctx, inLine)
+		v, err := a.advance(ctx, inLine, a.Lease.Slot())
 		if err != nil {
 			return v, err
 		}
