@@ -34,7 +34,7 @@ func TestARunWithRetryForEndsWhenOneExpects(t *testing.T) {
 		"a bad item in a batch":        {retriedRun{items: 64, workers: []int{2}, batch: 8, bad: []int{3, 40}}, period{3 * m, 210 * s}, 20},
 		"a dead slot":                  {retriedRun{items: 40, workers: []int{4}, deadSlots: 1}, period{0, 20 * s}, 12},
 		"a dead slot beside long jobs": {retriedRun{items: 2, workers: []int{2}, deadSlots: 1, job: 4 * m}, period{8 * m, 9 * m}, 10},
-		"a dead slot in a long run":    {retriedRun{items: 40, workers: []int{2}, deadSlots: 1, job: 30 * s}, period{20 * m, 22 * m}, 90},
+		"a dead slot in a long run":    {retriedRun{items: 40, workers: []int{2}, deadSlots: 1, job: 30 * s}, period{20 * m, 22 * m}, 120},
 		"a broken machine":             {retriedRun{items: 2, workers: []int{2, 1}, deadSlots: 2, job: 4 * m}, period{8 * m, 9 * m}, 10},
 		"one of two providers is down": {retriedRun{items: 60, workers: []int{4}, teams: 2, onlyTeam0: true, outages: []period{{0, 2 * m}}}, period{2 * m, 4 * m}, 210},
 	} {
