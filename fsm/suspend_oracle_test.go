@@ -60,7 +60,7 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 	}
 	for key, job := range w.jobs {
 		if b.JobWait(key, "") == nil {
-			w.checkForgotten(before.Lease(key), items[key], job, c)
+			w.checkForgotten(before, key, items, job, c)
 			delete(w.jobs, key)
 			continue
 		}
@@ -237,7 +237,8 @@ func (m *modelWait) takeIn(items map[string]*boardpb.Lease) {
 }
 
 // checkForgotten allows a job to lose its waits only when it would lose its steps.
-func (w *waitWalk) checkForgotten(old, l *boardpb.Lease, job *modelJob, c *boardpb.Command) {
+func (w *waitWalk) checkForgotten(before *state.Board, key string, items map[string]*boardpb.Lease, job *modelJob, c *boardpb.Command) {
+	old, l := before.Lease(key), items[key]
 	isOver := l == nil || l.Status().Word() == "done"
 	if isOver || len(job.waits)+len(job.children) == 0 {
 		return
@@ -246,9 +247,21 @@ func (w *waitWalk) checkForgotten(old, l *boardpb.Lease, job *modelJob, c *board
 	mayHaveNewInputs := len(l.Needs)+len(l.After) > 0 && (old.Generation != l.Generation || c.GetRetryItems().GetDependents())
 	wasStopped := old.Status().Word() == "held" && old.State != l.State && l.Previous[0].Stopped
 	startsAfresh := c.GetRetryItems().GetForgetSteps() || wasStopped || old.Status().Word() == "done"
-	if !isEdited && !mayHaveNewInputs && !startsAfresh {
+	// A retry reaches the jobs behind its items through follow-ups, which any later entry may carry out.
+	lostAnInput := isRetriedAfter(items, slices.Concat(l.Needs, l.After), before.JobWait(key, "").GetInputsRev())
+	if !isEdited && !mayHaveNewInputs && !startsAfresh && !lostAnInput {
 		w.t.Fatalf("%v has made %s lose its waits", c, l.Key)
 	}
+}
+
+// isRetriedAfter tells whether an item that one of the patterns matches was retried after a rev.
+func isRetriedAfter(items map[string]*boardpb.Lease, patterns []string, rev uint64) bool {
+	for key, l := range items {
+		if l.Retried.GetRev() > rev && slices.ContainsFunc(patterns, func(pattern string) bool { return patternMatches(pattern, key) }) {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *modelWait) noteRetries(before *state.Board, items map[string]*boardpb.Lease) {
