@@ -14,6 +14,9 @@ type leveled interface{ AtLevel(level uint32) bool }
 
 // Rules that ended with level 7.
 
+// forgetsDelays tells whether a key without a value is forgotten like any other, although its lease is delayed.
+func forgetsDelays(in leveled) bool { return !in.AtLevel(Level7) }
+
 // forksKeepNewestTurns tells whether a fork of an earlier rev has records of the groups that wait now, and not of those that waited then.
 func forksKeepNewestTurns(in leveled) bool { return !in.AtLevel(Level7) }
 

@@ -46,15 +46,20 @@ func (x *Txn) gaveUp(rev uint64) {
 
 // dropTombs forgets keys of which only numbers are left, the oldest first, while more
 // says so. Their numbers become the board's floors, above which a key without a record
-// starts: no version and no generation is given twice.
+// starts: no version and no generation is given twice. A key whose lease is delayed stays until that is over.
 func (x *Txn) dropTombs(except string, limit int, more func() bool) {
+	const mostDelayed = 64 // this bounds the work of a commit; the keys behind so many have to wait too
 	var oldest []string
+	delayed := 0
 	x.b.tombs.Scan(func(rk string) bool {
 		_, key := splitRevKey(rk)
-		if key != except && entryTable.staged(x).lookup(key) == nil && x.leaseUnchanged(key) {
+		switch l := x.b.packedLease(key); {
+		case l != nil && l.status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED && !forgetsDelays(x):
+			delayed++
+		case key != except && entryTable.staged(x).lookup(key) == nil && x.leaseUnchanged(key):
 			oldest = append(oldest, key)
 		}
-		return len(oldest) < limit
+		return len(oldest) < limit && delayed < mostDelayed
 	})
 	for _, key := range oldest {
 		if !more() {
