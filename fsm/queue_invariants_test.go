@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -305,14 +306,30 @@ func (w *queueWalk) status(item *postedItem) string {
 	case w.awaits(item):
 		w.seen["awaiting"]++
 		return "blocked"
+	case w.hasOutdatedInput(item):
+		return "blocked"
 	case l.FreeTMs > w.now:
 		return "delayed"
 	}
 	return "ready"
 }
 
+// hasOutdatedInput tells whether an item has all its prerequisites, but one of them was made from a result that was sent back. It
+// takes the board's word for that mark, which the walks of lineage_good_model_test.go check.
+func (w *queueWalk) hasOutdatedInput(item *postedItem) bool {
+	sources := slices.Clone(item.needs)
+	for _, entry := range item.after {
+		sources = append(sources, w.covered(entry)...)
+	}
+	isOutdated := func(source *postedItem) bool {
+		return w.items[source.key] == source && lineage.StandingOf(w.board().Lease(source.key)) == lineage.Outdated
+	}
+	lacksOne := slices.ContainsFunc(item.needs, func(need *postedItem) bool { return w.status(need) != "done" }) || w.awaits(item)
+	return w.board().AtLevel(state.Level7) && !lacksOne && slices.ContainsFunc(sources, isOutdated)
+}
+
 func (w *queueWalk) stuck(item *postedItem) bool {
-	return w.status(item) == "blocked" && (w.awaitsInVain(item) || slices.ContainsFunc(item.needs, func(need *postedItem) bool {
+	return w.status(item) == "blocked" && (w.awaitsInVain(item) || w.hasOutdatedInput(item) || slices.ContainsFunc(item.needs, func(need *postedItem) bool {
 		return w.status(need) == "parked" || w.status(need) == "cancelled" || w.stuck(need)
 	}))
 }

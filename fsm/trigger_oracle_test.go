@@ -34,6 +34,7 @@ type modelCause struct {
 	version                        uint64
 	depth                          int
 	gone                           bool // so existing may miss it
+	isUnseen                       bool // it may have begun and ended within one log entry
 }
 
 type owedItem struct {
@@ -48,6 +49,7 @@ type modelItem struct {
 	cites, holder string
 	depth         int
 	tooDeep       bool // and not retried since
+	wasHeld       bool // after the last log entry
 	isRepair      bool // an invalidation fired it, so its result must not cite the cause
 }
 
@@ -164,6 +166,13 @@ func (o *triggerOracle) followEndings() {
 		if item.ending != nil && item.ending.event != status {
 			item.ending.gone, item.ending = true, nil
 		}
+		// The board cancels a parked item whose cause was sent back, so the statuses do not show whether its last attempt parked it.
+		if isMoot := status == "cancelled" && l.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE; isMoot && item.wasHeld {
+			c := *item.input
+			c.event, c.key, c.author, c.depth, c.gone, c.isUnseen = "parked", key, item.holder, item.depth, true, true
+			o.happened(&c)
+		}
+		item.wasHeld = status == "held"
 		switch item.tooDeep = item.tooDeep && status == "parked"; {
 		case !l.GetPosted():
 			delete(o.items, key)
@@ -239,7 +248,9 @@ func (o *triggerOracle) strikeOff(e *boardpb.Entry) *modelItem {
 	return item
 }
 
-func (o *triggerOracle) mayMiss(w owedItem) bool { return w.existing && o.isGone(w.cause) }
+func (o *triggerOracle) mayMiss(w owedItem) bool {
+	return w.cause.isUnseen || w.existing && o.isGone(w.cause)
+}
 
 func (o *triggerOracle) wantNothingOwed() {
 	for _, w := range o.owed {
