@@ -23,6 +23,7 @@ type modelSchedule struct {
 	paused    bool
 	throughMs int64 // the items so far stand for all due times up to here
 	lastItem  string
+	lastPos   uint64 // its place in the order of posting, because another schedule may use the key again
 	posted    map[int64]bool
 }
 
@@ -180,7 +181,7 @@ func (w *scheduleWalk) deliver(c *boardpb.Command) {
 		w.seen["rewind"]++
 	case key == "":
 		w.seen["ignored"]++
-	case s.paused || last.Pending():
+	case s.paused || last.Pending() && last.PostedPos == s.lastPos:
 		w.t.Fatalf("%s posted while it was paused (%t), or beside %v", s.name, s.paused, last)
 	default:
 		w.note("after parked", last.GetState() == boardpb.LeaseState_LEASE_STATE_PARKED)
@@ -216,6 +217,7 @@ func (w *scheduleWalk) checkItem(s *modelSchedule, key string) {
 	w.note("on time", input.Missed == 0)
 	w.note("missed", input.Missed > 0)
 	s.posted[due], s.throughMs, s.lastItem = true, due, key
+	s.lastPos = w.board().Lease(key).PostedPos
 }
 
 // calmDown ends all trouble. Whatever came before, each schedule must then post its newest time.
