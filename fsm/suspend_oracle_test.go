@@ -248,16 +248,17 @@ func (w *waitWalk) checkForgotten(before *state.Board, key string, items map[str
 	wasStopped := old.Status().Word() == "held" && old.State != l.State && l.Previous[0].Stopped
 	startsAfresh := c.GetRetryItems().GetForgetSteps() || wasStopped || old.Status().Word() == "done"
 	// A retry reaches the jobs behind its items through follow-ups, which any later entry may carry out.
-	lostAnInput := isRetriedAfter(items, slices.Concat(l.Needs, l.After), before.JobWait(key, "").GetInputsRev())
+	lostAnInput := isRedoneAfter(items, slices.Concat(l.Needs, l.After), before.JobWait(key, "").GetInputsRev())
 	if !isEdited && !mayHaveNewInputs && !startsAfresh && !lostAnInput {
 		w.t.Fatalf("%v has made %s lose its waits", c, l.Key)
 	}
 }
 
-// isRetriedAfter tells whether an item that one of the patterns matches was retried after a rev.
-func isRetriedAfter(items map[string]*boardpb.Lease, patterns []string, rev uint64) bool {
+// isRedoneAfter tells whether an item that one of the patterns matches was retried, or has got a new result, after a rev.
+func isRedoneAfter(items map[string]*boardpb.Lease, patterns []string, rev uint64) bool {
 	for key, l := range items {
-		if l.Retried.GetRev() > rev && slices.ContainsFunc(patterns, func(pattern string) bool { return patternMatches(pattern, key) }) {
+		hasNewResult := l.Status().Word() == "done" && lineage.StatusRev(l) > rev
+		if (hasNewResult || l.Retried.GetRev() > rev) && slices.ContainsFunc(patterns, func(pattern string) bool { return patternMatches(pattern, key) }) {
 			return true
 		}
 	}
