@@ -125,12 +125,12 @@ func noteSlotFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 	streak := s.streak
 	// An item that was granted before the loop's last failure was in the same batch, and a batch counts only once.
 	sameBatch := streak.Loop == l.Loop && l.Rev < streak.Rev
-	// A held item no longer shows how long it has waited, which holdsBack needs for a retry.
-	wasProbe := !slowSlotsTakeAllRetries(x) && s.isSlowFor(l.Key) && streak.ProbeKey == l.Key && streak.ProbeGeneration == l.Generation
+	// holdsBack judges a retry by how long it has waited, which a held item no longer shows. So the mark of its grant counts too.
+	failedAsProbe := isProbe(streak, l) && s.isSlowFor(l.Key) && !slowSlotsTakeAllRetries(x)
 	switch {
 	case sameBatch:
 		return
-	case wasProbe || s.holdsBack(newFleet(x, loop), l.Key):
+	case failedAsProbe || s.holdsBack(newFleet(x, loop), l.Key):
 		streak.Probes++ // Probes counts the failures of a slow slot, each of which doubles its pause
 	case leaseinfo.UsedAttempts(l) == 1: // this was the item's first attempt
 		s.addStrike(l.Key)

@@ -68,7 +68,7 @@ func (b *Branch) merge(ctx context.Context, v view, slot int) (commit string, er
 			return err
 		}
 		if len(conflicts) > 0 {
-			return b.refuseMerge(v, "somebody has pushed a change that conflicts with a done item in "+someOf(conflicts), "resolve the conflict")
+			return b.refuseMerge(v, "somebody has pushed a change that conflicts with a done item in "+someOf(conflicts), b.howToMerge(v, "resolve the conflict"))
 		}
 		if commit, err = t.git.run(ctx, "rev-parse", "HEAD"); err != nil {
 			return err
@@ -80,9 +80,8 @@ func (b *Branch) merge(ctx context.Context, v view, slot int) (commit string, er
 
 func (a *attempt) checkMerge(ctx context.Context, v view, commit string) error {
 	if a.Check == "" && v.tip.Checked {
-		stop := a.refuseMerge(v, "somebody's push and a done item have not passed a worker's --check together", "make the check pass")
-		stop.NextStep = "Start a worker with --check, or merge them yourself. " + stop.NextStep
-		return stop
+		return a.refuseMerge(v, "somebody's push and a done item have not passed a worker's --check together",
+			"Start a worker with --check, or merge them yourself. "+a.howToMerge(v, "make the check pass"))
 	}
 	if a.Check == "" {
 		return nil
@@ -95,14 +94,18 @@ func (a *attempt) checkMerge(ctx context.Context, v view, commit string) error {
 		return a.check(ctx, "the merge")
 	})
 	if is[checkFailed](err) {
-		return a.refuseMerge(v, "somebody's push and a done item fail together: "+cut(a.Mask(err.Error()), 600), "make the check pass")
+		return a.refuseMerge(v, "somebody's push and a done item fail together: "+cut(a.Mask(err.Error()), 600), a.howToMerge(v, "make the check pass"))
 	}
 	return err
 }
 
-func (b *Branch) refuseMerge(v view, cause, remedy string) *StoppedError {
+func (b *Branch) howToMerge(v view, remedy string) string {
+	return fmt.Sprintf("On that branch, run git pull --no-rebase %s %s, %s and push. Landing then goes on", b.clone.target(), v.tip.Ref, remedy)
+}
+
+func (b *Branch) refuseMerge(v view, cause, nextStep string) *StoppedError {
 	stop := b.stop(v, cause)
-	stop.NextStep = fmt.Sprintf("On that branch, run git pull --no-rebase %s %s, %s and push. Landing then goes on", b.clone.target(), v.tip.Ref, remedy)
+	stop.NextStep = nextStep
 	b.refusedMerge.Store(&refusedMerge{v.tip.Commit, v.head, time.Now(), stop})
 	return stop
 }
