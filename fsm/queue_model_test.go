@@ -27,6 +27,7 @@ type queueWalk struct {
 	dice       *rand.Rand
 	loops      [4]string // two of w1, two of w2
 	hasVolumes bool      // its member mostly tells a volume, which gives a disk budget
+	isRepriced bool      // the volume has changed, and the budgets have yet to follow
 	counter    int       // makes values and idempotency keys unique
 	risesLater bool      // faults of level 2 are left for level 3 to live with
 
@@ -398,6 +399,7 @@ func (w *queueWalk) fillSmallestBudget() {
 func (w *queueWalk) changeVolume() {
 	node := &boardpb.Node{Id: "n1", Name: "n1", MemoryBytes: 4 << 30, VolumeBytes: pick[uint64](w, 0, 1, 1<<35, 1<<40), VolumeCopies: 9}
 	w.send(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_NodePut{NodePut: &boardpb.NodePut{Node: node}}})
+	w.isRepriced = true
 	budget := max(state.MinMemoryBudget, w.fsm.View().DiskUsed()+pick[uint64](w, 0, 1024, 1<<20))
 	w.send(w.command("op cluster_set {disk_budget_bytes: %d}", budget))
 }
@@ -410,6 +412,7 @@ func (w *queueWalk) changeSettings() {
 		budget := max(state.MinMemoryBudget, w.fsm.View().MemoryUsed()+pick[uint64](w, 0, 4096, 1<<20))
 		w.send(w.command("op cluster_set {memory_budget_bytes: %d}", budget))
 	}
+	w.isRepriced = false
 	jobs := fmt.Sprintf("jobs/* leased keep_for:%ds ;", w.dice.IntN(9))
 	w.send(w.command("board.set default max_board=%d history=2 tombstones=%d claims/* leased attempts:%d keep:%d ; %s results/*/** owned",
 		pick(w, 4096, 6144, 8192, 32768), pick(w, 2, 100), pick(w, 0, 3), w.dice.IntN(3), pick(w, jobs, jobs, "")))

@@ -92,12 +92,13 @@ func firstChangedItem(saved, restored *state.Board) (err error) {
 	return err
 }
 
-// statesOfWalk returns some of the states that a random walk goes through.
+// statesOfWalk returns some of the states that a random walk goes through. It leaves out those whose budgets are for other
+// prices: once large values count as memory again, a cluster may hold more than it would take.
 func statesOfWalk(t *testing.T, seed uint64, level uint32) (states []*state.View) {
 	w := newQueueWalk(t, seed, map[string]int{}, map[string]string{})
 	w.rules, w.level = map[string]*modelRule{}, level
 	w.beforeEntry = func() {
-		if v := w.fsm.View(); w.index%32 == 0 && !v.Overdue() {
+		if v := w.fsm.View(); w.index%32 == 0 && !v.Overdue() && !w.isRepriced {
 			states = append(states, v)
 		}
 	}
