@@ -196,6 +196,24 @@ func TestASlowSlotKeepsItsPausesWhileAnotherCanRetryItsItems(t *testing.T) {
 	}
 }
 
+func TestARetryWhosePauseWasCutShortDoesNotWaitForAFastSlot(t *testing.T) {
+	dead := queueOfItems(t, 5).retryingSlots("1", 2, 100_000)[0]
+	dead.now += halfAnHourMs
+	for range 5 {
+		grant := dead.claimForADay()
+		dead.must(`op fail {key: %q generation: %d retry_after_ms: 36000000}`, grant.Key, grant.Generation)
+	}
+	dead.must(`op retry_items {items {pattern: "claims/*" statuses: ITEM_STATUS_DELAYED}}`)
+	dead.now += 301_000
+	for range 3 {
+		got := dead.claimForADay()
+		if got.Attempts != 2 {
+			t.Fatal(got)
+		}
+		dead.ends("fail", got)
+	}
+}
+
 func TestASlowSlotGivesLastTriesWithoutPausesOnceItsTimeIsUp(t *testing.T) {
 	slots := queueOfItems(t, 5).retryingSlots("1", 2, 3000)
 	slow, other := slots[0], slots[1]

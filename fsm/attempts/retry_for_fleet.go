@@ -122,25 +122,28 @@ func (f *fleet) findBetterSlot(l *boardpb.Lease, than int) *boardpb.Loop {
 // expectsFastSlot tells whether a slot that is not slow may soon retry an item. A broken slot is always free, so it would otherwise fail
 // the retries into long pauses while the others are busy. The hope has a limit, because their jobs may be waiting for the item.
 func (f *fleet) expectsFastSlot(l *boardpb.Lease) bool {
-	return f.waitedMs(l) < longestRetryPauseMs && f.findBetterSlot(l, slowSlot) != nil
+	return f.hasWaitedLess(l, longestRetryPauseMs) && f.findBetterSlot(l, slowSlot) != nil
 }
 
-// waitedMs is the time since the end of the pause after an item's failure. It is below 0 if somebody has ended the pause early.
-func (f *fleet) waitedMs(l *boardpb.Lease) int64 { return f.board.T() - l.EndedTMs - l.Retries.PauseMs }
+// hasWaitedLess tells whether less than a time has passed since the end of the pause after an item's failure. It is false if somebody
+// has ended the pause early, because the item is then to wait for nothing.
+func (f *fleet) hasWaitedLess(l *boardpb.Lease, thanMs int64) bool {
+	waitedMs := f.board.T() - l.EndedTMs - l.Retries.PauseMs
+	return 0 <= waitedMs && waitedMs < thanMs
+}
 
 // isWorthWaiting tells whether an item may still wait for a better slot.
 func (f *fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
-	waitedMs := f.waitedMs(l)
 	switch {
 	// HandedOver means that the item has failed on a slot that has never succeeded. So it waits longer for a second slot.
 	case !last && l.Retries.HandedOver:
-		return 0 <= waitedMs && waitedMs < longestRetryPauseMs
+		return f.hasWaitedLess(l, longestRetryPauseMs)
 	case !last:
-		return 0 <= waitedMs && waitedMs < betterSlotWaitMs
+		return f.hasWaitedLess(l, betterSlotWaitMs)
 	// This is the last attempt at an item that a job has posted. That job may occupy the better slot while it waits for the item,
 	// so the item's wait needs a limit.
 	case l.GetLineage().GetParentPoster() != "":
-		return 0 <= waitedMs && waitedMs < l.Retries.RetryForMs
+		return f.hasWaitedLess(l, l.Retries.RetryForMs)
 	}
 	return true // A last attempt waits without limit, because a broken slot is always free, while the others may be busy for hours.
 }
