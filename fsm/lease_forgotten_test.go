@@ -31,6 +31,34 @@ func TestTheLimitOnTombstonesEndsNoDelay(t *testing.T) {
 	}
 }
 
+func TestManyDelayedKeysOnlyPutOffTheLimitOnTombstones(t *testing.T) {
+	for delayed, isPutOff := range map[int]bool{63: false, 64: true} {
+		r := newRoomyQueueAt(t, MaxLevel)
+		r.must("board.set default tombstones=2 claims/* leased")
+		r.loop = r.must("op loop_open {ttl_ms: 86400000}").Loop
+		useKeys := func(prefix string, count int, pauseMs int64) {
+			for n := range count {
+				r.failsAndPauses(fmt.Sprint(prefix, n), pauseMs)
+			}
+		}
+		useKeys("claims/printer", delayed, 600_000)
+		useKeys("claims/early", 5, 0)
+		if stays := r.board().Lease("claims/early0") != nil; stays != isPutOff {
+			t.Errorf("behind %d delayed keys, an unused one stays: %t", delayed, stays)
+		}
+		for n := range delayed {
+			if l := r.board().Lease(fmt.Sprint("claims/printer", n)); l.Status() != boardpb.ItemStatus_ITEM_STATUS_DELAYED {
+				t.Fatalf("key %d of %d has lost its delay: %v", n, delayed, l)
+			}
+		}
+		r.now += 600_000
+		useKeys("claims/late", 30, 0) // a commit forgets only a few keys
+		if a, b := r.board().Lease("claims/printer0"), r.board().Lease("claims/early4"); a != nil || b != nil {
+			t.Errorf("after %d delays, the board still has %v and %v", delayed, a, b)
+		}
+	}
+}
+
 // failsAndPauses claims a key that has no item, and fails it.
 func (r *queueRig) failsAndPauses(key string, ms int64) {
 	r.t.Helper()
