@@ -32,6 +32,7 @@ install_tools() {
   conda_tools deploy kubernetes-helm=4.2.0 kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16 docker-compose=5.5.1
   conda_tools socat socat=1.8.1.3
   (s3_tools) # the tests start tools/s3.sh where nothing can be fetched
+  tools/compat.sh binary >/dev/null # a new machine would spend most of the runbooks' timeout on these builds
   debian_tool prometheus 2.42.0 # only Debian packages promtool
   debian_tool nginx 1.22.1
   debian_tool rclone 1.60.1
