@@ -519,6 +519,10 @@ func (w *runWalk) accept(l *boardpb.Lease) {
 		for _, input := range w.inputsFrom(l.Key) {
 			input.accept(got.Rev)
 		}
+		// Only a job knows what a child was made from. So to accept one that it has forgotten vouches for all of that input, for good.
+		if input := w.inputs[l.Key]; input != nil && lineage.IsForgotten(l) {
+			input.from = []*use{{of: &madeValue{from: input.from}, acceptedRev: got.Rev}}
+		}
 		// The job keeps its answers and its steps, so its later runs read the same bad values.
 		w.board().JobWaits(l.Key, "", func(wait *boardpb.JobWait) bool {
 			w.board().AwaitedItems(l.Key, wait.Name, "", func(a *boardpb.Awaited) bool {
