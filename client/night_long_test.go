@@ -29,7 +29,7 @@ func TestANightOfEightHours(t *testing.T) {
 		outage, morning := 2*time.Hour, 8*time.Hour
 		if raceEnabled { // the same events come closer together, because the detector would need most of an hour
 			redBudget, sizes = 150_000, map[string]int{"red": 180, "blue": 200}
-			outage, morning = 16*time.Minute, 100*time.Minute
+			outage, morning = 16*time.Minute, 2*time.Hour // the work ends after 90 minutes, and the notice takes 15 more
 		}
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3, Configure: func(_ int, c *transport.Config) {
 			c.Timing.Commit, c.Timing.Heartbeat, c.Timing.Election = time.Second, 3*time.Second, 3*time.Second // idle messages would take most of the test's time
