@@ -259,11 +259,6 @@ func (w *runWalk) inputsFrom(job string) (inputs []*madeValue) {
 // hasSource tells whether a job, which may be nil, starts afresh when another item has a new result.
 func hasSource(l *boardpb.Lease) bool { return len(l.GetNeeds())+len(l.GetAfter()) > 0 }
 
-// mayHaveGoneBack tells whether a job of a fork, which may be nil, can have begun a wait anew in the source since the fork's rev.
-func (w *runWalk) mayHaveGoneBack(job *boardpb.Lease, rev uint64) bool {
-	return hasSource(job) || w.board().Lease(job.GetKey()).GetRetried().GetRev() > rev
-}
-
 // reportAfter is the key of the report that comes after a part, or of no item.
 func reportAfter(part string) string {
 	run, _, _ := strings.Cut(strings.TrimPrefix(part, "claims/part/"), "-")
@@ -280,8 +275,6 @@ func (w *runWalk) checkResults(b *state.Board, rev uint64) {
 			run, _, _ := strings.Cut(strings.TrimPrefix(l.Key, "claims/child/"), "-")
 			w.want(b.Awaited("claims/parent/"+run, "", l.Key) == nil, outdatedForCause, "%v is moot at rev %d, and its job still has it", l, rev)
 			w.seen["forgotten child"]++
-		// A fork lacks the waits that have begun anew since, and so cannot tell which children of such a job came before them.
-		case standing == lineage.Outdated && b.Name() == "copy" && w.mayHaveGoneBack(b.Lease(l.Lineage.OutdatedJob), rev):
 		case standing != lineage.NoResult:
 			w.want(v.isBad(rev, false), outdatedForCause, "%v is not good at rev %d", l, rev)
 			w.seen["outdated "+stage]++
@@ -518,10 +511,6 @@ func (w *runWalk) accept(l *boardpb.Lease) {
 		}
 		for _, input := range w.inputsFrom(l.Key) {
 			input.accept(got.Rev)
-		}
-		// Only a job knows what a child was made from. So to accept one that it has forgotten vouches for all of that input, for good.
-		if input := w.inputs[l.Key]; input != nil && lineage.IsForgotten(l) {
-			input.from = []*use{{of: &madeValue{from: input.from}, acceptedRev: got.Rev}}
 		}
 		// The job keeps its answers and its steps, so its later runs read the same bad values.
 		w.board().JobWaits(l.Key, "", func(wait *boardpb.JobWait) bool {

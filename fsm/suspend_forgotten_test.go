@@ -247,3 +247,19 @@ func TestAChildMayTakeItsOwnParentBack(t *testing.T) {
 		r.wantStatus("claims/p", want)
 	}
 }
+
+// The job no longer knows what the child was made from, so no later withdrawal would reach it.
+func TestAForgottenChildCannotBeAccepted(t *testing.T) {
+	r := betweenSteps(t, MaxLevel)
+	r.postChild("claims/do/done", "")
+	r.postChild("claims/do/unfinished", "")
+	r.finishItem("claims/do/done")
+	r.outside(sendBackChild, true)
+	for _, key := range []string{"claims/do/done", "claims/do/unfinished"} {
+		r.wantField(r.outside(acceptItem, key), board.FieldForgottenChild)
+	}
+	r.wantField(r.outside(sendBack, "claims/do/done"), board.FieldForgottenChild)
+	r.outside(`op edit_items {items {keys: ["claims/do/done", "claims/do/unfinished"]} accept: true}`)
+	r.wantStanding("claims/do/done", lineage.Moot)
+	r.wantStatus("claims/do/unfinished", "cancelled")
+}

@@ -247,3 +247,44 @@ func TestAChildIsRedoneThroughTheNewerJobThatHasPostedItAgain(t *testing.T) {
 	r.wantField(r.outside(`op retry_items {items {pattern: "claims/pay/1"} outdated: true}`), "")
 	r.wantStatus("claims/other", "blocked")
 }
+
+// outdatedBySecondWait has a done job that has posted one child before its second wait, and three descendants after it. The result
+// of that wait has been replaced.
+func outdatedBySecondWait(t *testing.T, link string) *queueRig {
+	r := withPayment(t, link)
+	r.finishItem("claims/pay/1")
+	r.must("claim claims/p")
+	r.wantWait(`items: "claims/pay/*"`, "pay/1:done7")
+	r.postChild("claims/do/early", "")
+	r.finishItem("claims/do/early")
+	r.must(`op wait_for {%s name: "second" items: "claims/do/early"}`, r.leaseOfParent())
+	r.postChild("claims/do/done", "")
+	r.postChild("claims/do/queued", "")
+	r.postsChildren("claims/do/done", "claims/grandchild")
+	r.must("complete claims/do/done gen=1 result=7")
+	r.finishItem("claims/grandchild")
+	r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+	r.outside(sendBack, "claims/do/early")
+	r.finishItem("claims/do/early")
+	r.settle()
+	return r
+}
+
+func TestAForkOfThePastOutdatesOnlyTheChildrenAfterTheWaitThatWasOutdated(t *testing.T) {
+	for _, link := range []string{"", `needs: "claims/source"`} {
+		for _, since := range []string{redoParent, fmt.Sprintf(acceptItem, "claims/p"), fmt.Sprintf(sendBack, "claims/p")} {
+			r := outdatedBySecondWait(t, link)
+			then := r.board()
+			r.outside("%s", since)
+			r.must("board.fork default copy at=%d", then.Rev())
+			r.settle()
+			for _, want := range itemsOn(then, "claims/") {
+				got := r.fsm.View().Board("copy").Lease(want.Key)
+				if lineage.StandingOf(got) != lineage.StandingOf(want) || got.Status() != want.Status() {
+					t.Errorf("with %q and after %s, the fork has %v instead of %v", link, since, got, want)
+				}
+			}
+			everyBoardReplays(t, r.fsm.View())
+		}
+	}
+}

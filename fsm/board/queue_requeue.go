@@ -5,6 +5,7 @@ import (
 
 	"raftboard/fsm/attempts"
 	"raftboard/fsm/leaseinfo"
+	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -73,6 +74,9 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 	}
 	if r := refuseRound(x, l); r != nil {
 		return r
+	}
+	if lineage.IsForgotten(l) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: FieldForgottenChild}
 	}
 	if x.WouldEndAgain(l) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldStillLacks}

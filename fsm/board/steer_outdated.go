@@ -13,6 +13,7 @@ const (
 	FieldNoSuchStep      = "no_such_step"
 	FieldLostSteps       = "lost_steps"      // an item that a done job had waited for was removed
 	FieldOutdatedOrigin  = "outdated_origin" // the job or the trigger's cause that an item comes from cannot be redone by this retry
+	FieldForgottenChild  = "forgotten_child" // only a job can bring it back, by posting it again
 	fieldStillLacks      = "still_lacks"     // a retry would not mend what the board has parked or cancelled the item for
 )
 
@@ -33,6 +34,9 @@ func explainOutdated(r *boardpb.Result) (message, hint string) {
 	case FieldLostSteps:
 		return fmt.Sprintf("%s cannot go on from its steps, because an item that it had waited for was removed", r.Key),
 			"keep its result: {accept $key}; or run it and all its children again: {retry-done $key}"
+	case FieldForgottenChild:
+		return r.Key + " no longer counts, because the job that posted it has gone back to an earlier step, or started afresh",
+			"let a job post it again, or give the items that wait for it other prerequisites: {edit-needs KEY}"
 	case fieldStillLacks:
 		return fmt.Sprintf("%s would not run, because its input is still removed, sent back or invalidated", r.Key),
 			"run it with the inputs that it has now: {accept $key}"

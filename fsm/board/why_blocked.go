@@ -134,8 +134,8 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked for lack of input",
 			Wording: hint.New("{why $key}", cause.Key)}
 	case lineage.IsForgotten(cause):
-		return WhyRow{What: "stuck", About: "it cannot run until a job posts " + cause.Key + " again, which it has forgotten; or use that child as it is",
-			Wording: hint.New("{accept $key}", cause.Key)}
+		return WhyRow{What: "stuck", About: "it cannot run until a job posts " + cause.Key + " again, which it has forgotten; if none will, change what waits for it",
+			Wording: hint.New("{edit-needs KEY}")}
 	case cause.Cancelled:
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is cancelled",
 			Wording: hint.New("{retry-cancelled $key}", cause.Key)}

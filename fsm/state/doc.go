@@ -30,7 +30,7 @@
 //   - Limits, a board's cap and two budgets bound the state: limits.go, room.go, room_memory.go, room_disk.go.
 //   - Records expire by age: expiry_order.go, expiry_sweep.go.
 //   - Large work is spread over many log entries: job.go, followup.go.
-//   - Snapshots, restores and forks copy whole boards: export.go, load.go, restore.go, fork.go.
+//   - Snapshots, restores and forks copy whole boards: export.go, load.go, restore.go, fork*.go.
 //   - Feature levels decide what is stored: level.go.
 //
 // What needs none of this package's private names has a package of its own: the containers (ordered), newer limits

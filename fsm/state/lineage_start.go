@@ -295,40 +295,6 @@ func (x *Txn) recheck(l *boardpb.Lease) {
 	}
 }
 
-// recheckInputs runs on a new fork, whose items are those of an earlier rev, while the board keeps no history of the gate or of waits.
-func (x *Txn) recheckInputs() {
-	if handsOnAnyResult(x) {
-		return
-	}
-	x.flagErasedInFork()
-	jobWaitTable.on(x.b).scan(func(_ string, r *Record[*boardpb.JobWait]) bool {
-		if r.newest().Name == "" {
-			x.recheckAnswers(r.newest().Key)
-		}
-		return true
-	})
-	var peek leasePeek
-	leaseTable.on(x.b).scan(func(key string, r *Record[storedLease]) bool {
-		x.s.meter.spend(1)
-		if l := peek.of(r.newest().now); hasLineage(l) || x.JobWait(key, "") != nil {
-			x.recheck(x.withInvalidationOfFork(x.Lease(key)))
-			x.restoreMarksOfChildren(x.Lease(key))
-		}
-		return true
-	})
-}
-
-// withInvalidationOfFork returns an item of a fork. If its result was outdated by the fork's rev and invalidated only later, it
-// stages the item as outdated.
-func (x *Txn) withInvalidationOfFork(l *boardpb.Lease) *boardpb.Lease {
-	if lineage.StandingOf(l) == lineage.Invalidated && x.Invalidation("kv:"+l.ResultRef) == nil {
-		l = CloneLease(l)
-		lineage.Change(l, func(v *boardpb.Lineage) { v.Withdrawn = 0 })
-		x.PutLease(l)
-	}
-	return l
-}
-
 // OutdatedKeys is ItemKeys for the items that wait to be redone or accepted, and may visit others too.
 func (x *Txn) OutdatedKeys(from string, each func(key string, status boardpb.ItemStatus) bool) {
 	x.b.lineage.outdated.pairs.Ascend(from, func(pair string) bool {

@@ -53,6 +53,9 @@ func (x *Txn) outdateChildren(job *boardpb.Lease, w withdrawal) {
 
 // restoreMarksOfChildren runs for the items of a board whose children may lack their marks: a fork, or one of an older level.
 func (x *Txn) restoreMarksOfChildren(job *boardpb.Lease) {
+	if x.lacksOutdatedWait(job) { // the waits that are left are sound, so only the children's own marks say which came later
+		return
+	}
 	if from, _ := x.outdatedWork(job); from != (cut{}) {
 		x.recheckChildren(job, &boardpb.FollowUp{})
 	}
@@ -278,13 +281,15 @@ func (x *Txn) releaseChild(l *boardpb.Lease, accepted string) {
 }
 
 // hasSoundInputs tells whether nothing but its job's work can have made a child outdated. Siblings are released in the order of
-// their posts, so those that it needs come first. A pattern is not looked at.
+// their posts, so those that it needs come first.
 func (x *Txn) hasSoundInputs(l *boardpb.Lease) bool {
 	own := x.JobWait(l.Key, "")
 	hasSoundWork := own.GetOutdatedBy() == "" && !own.GetSpoiled() && !own.GetLost()
-	if !hasSoundWork || l.Lineage.Withdrawn != 0 || lineage.OutdatedBy(l) == l.Key {
-		return false
-	}
+	return hasSoundWork && l.Lineage.Withdrawn == 0 && lineage.OutdatedBy(l) != l.Key && x.hasSoundSources(l)
+}
+
+// hasSoundSources tells whether each source of an item still has the good result that the item began with. A pattern never counts as sound.
+func (x *Txn) hasSoundSources(l *boardpb.Lease) bool {
 	for source := range lineage.Sources(l) {
 		x.s.budget.Spend(limits.ReadWork)
 		if source.IsPattern() {

@@ -179,31 +179,3 @@ func (x *Txn) AcceptWork(key string) {
 func (x *Txn) spoilSteps(key string) {
 	x.editJob(key, func(job *boardpb.JobWait) { job.Spoiled = true })
 }
-
-// recheckAnswers makes the waits of a job in a new fork agree with the fork's items, which may be those of an earlier rev.
-func (x *Txn) recheckAnswers(key string) {
-	outdatedBy := ""
-	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
-		isOutdated := false
-		x.eachAwaited(key, w.Name, "", "", func(a *boardpb.Awaited) bool {
-			x.s.meter.spend(1)
-			item := x.Lease(a.Item)
-			wasAccepted := item.GetLineage().GetAcceptedRev() > w.OverRev
-			hadResult := a.Status == awaitedDone && item != nil
-			isWithdrawn := a.Withdrawn || hadResult && (wasAccepted || !stands(a, item)) // to accept an item takes the mark off
-			if a.Withdrawn && stands(a, item) && !wasAccepted {
-				x.setWithdrawn(a, false)
-			} else if isWithdrawn && w.Outdated {
-				isOutdated, outdatedBy = true, cmp.Or(outdatedBy, a.Item)
-			}
-			return true
-		})
-		if w.Outdated != isOutdated {
-			w = proto.CloneOf(w)
-			w.Outdated = isOutdated
-			x.putJobWait(w)
-		}
-	})
-	x.editJob(key, func(job *boardpb.JobWait) { job.OutdatedBy, job.Retired = outdatedBy, isDone(x.Lease(key)) })
-	x.advanceRetiring(&boardpb.FollowUp{Kind: retireLeft, Key: key})
-}

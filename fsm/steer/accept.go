@@ -12,6 +12,9 @@ import (
 
 func accept(x *state.Txn, op *boardpb.EditItems) *boardpb.Result {
 	s := newStep(x, op.Items)
+	if l := x.Lease(op.Items.Pattern); s.single() && lineage.IsForgotten(l) && s.mayChange(l) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: board.FieldForgottenChild}
+	}
 	return s.runWhere(s.mayAccept, board.FieldNothingToAccept, func(l *boardpb.Lease) (bool, *boardpb.Result) { return s.acceptOne(l, op.Reason) })
 }
 
@@ -45,6 +48,10 @@ func (s *step) mayAccept(l *boardpb.Lease) bool {
 	isMoot := l.Lineage.GetWithdrawn() == boardpb.Lineage_WITHDRAWN_CAUSE
 	// The trigger posts another item when the cause is redone, and the next stage would get both. Accepting the cause accepts this one.
 	if lineage.CauseIsOutdated(l.Lineage) && (isMoot || lineage.OutdatedBy(s.x.Lease(l.Lineage.CauseItem)) != "") {
+		return false
+	}
+	// Its job no longer knows what it was made from, so no later withdrawal would reach it.
+	if lineage.IsForgotten(l) {
 		return false
 	}
 	// A pattern leaves alone the items that a trigger has posted for invalidated records.

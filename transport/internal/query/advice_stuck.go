@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/lineage"
 	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -122,12 +123,15 @@ func (c stuckCauses) parkedHints(pattern state.Pattern) []*boardpb.Wording {
 
 // pythonHints gives the next steps as methods of the Python client.
 func (c stuckCauses) pythonHints() (hints []*boardpb.Wording) {
-	var outdated []string
+	var outdated, forgotten []string
 	withdrawn := slices.Clone(c.postedFromOutdated)
 	for _, item := range c.outdated {
-		if marktext.Standing(item) == marktext.WordOutdated && !marktext.IsMoot(item) {
+		switch {
+		case lineage.IsForgotten(item):
+			forgotten = append(forgotten, item.Key)
+		case marktext.Standing(item) == marktext.WordOutdated && !marktext.IsMoot(item):
 			outdated = append(outdated, item.Key)
-		} else {
+		default:
 			withdrawn = append(withdrawn, item.Key)
 		}
 	}
@@ -141,6 +145,7 @@ func (c stuckCauses) pythonHints() (hints []*boardpb.Wording) {
 	advise(c.cancelled, `put $keys back with board.retry(status="cancelled"), or give up what needs it with board.cancel(dependents=True)`)
 	advise(c.blocked, "post the items that $keys comes after, or say with board.finish_queue that none will come")
 	advise(outdated, "redo $keys with board.retry(outdated=True), or use it as it is with board.accept_items")
+	advise(forgotten, "let a job post $keys again, or change what waits for it with board.edit, or cancel that; its job has forgotten it")
 	advise(withdrawn, "use $keys as it is with board.accept_items, or cancel what is stuck; it came from withdrawn work")
 	return hints
 }

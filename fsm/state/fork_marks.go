@@ -1,0 +1,115 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/lineage"
+	boardpb "raftboard/fsm/pb"
+)
+
+// recheckInputs runs on a new fork, whose items are those of an earlier rev, while the board keeps no history of the gate or of waits.
+func (x *Txn) recheckInputs() {
+	if handsOnAnyResult(x) {
+		return
+	}
+	x.flagErasedInFork()
+	jobWaitTable.on(x.b).scan(func(_ string, r *Record[*boardpb.JobWait]) bool {
+		if r.newest().Name == "" {
+			x.recheckAnswers(r.newest().Key)
+		}
+		return true
+	})
+	var peek leasePeek
+	leaseTable.on(x.b).scan(func(key string, r *Record[storedLease]) bool {
+		x.s.meter.spend(1)
+		if l := peek.of(r.newest().now); hasLineage(l) || x.JobWait(key, "") != nil {
+			x.recheck(x.withStandingOfFork(x.Lease(key)))
+			x.restoreMarksOfChildren(x.Lease(key))
+		}
+		return true
+	})
+}
+
+// withStandingOfFork returns an item of a fork. If its result was outdated by the fork's rev, and invalidated or forgotten only later,
+// it stages the item as outdated.
+func (x *Txn) withStandingOfFork(l *boardpb.Lease) *boardpb.Lease {
+	isInvalidatedLater := lineage.StandingOf(l) == lineage.Invalidated && x.Invalidation("kv:"+l.ResultRef) == nil
+	isForgottenLater := x.isForgottenLater(l)
+	if !isInvalidatedLater && !isForgottenLater {
+		return l
+	}
+	l = CloneLease(l)
+	lineage.Change(l, func(v *boardpb.Lineage) {
+		if v.Withdrawn = 0; isForgottenLater {
+			v.OutdatedJob = v.Gaps.OutdatedBy
+		}
+	})
+	x.PutLease(l)
+	return l
+}
+
+// isForgottenLater tells whether the done job that has outdated a forgotten result still waits, in the fork, to be redone for that.
+func (x *Txn) isForgottenLater(l *boardpb.Lease) bool {
+	if !isDone(l) || !lineage.IsForgotten(l) || x.Invalidation("kv:"+l.ResultRef) != nil {
+		return false
+	}
+	job := x.Lease(lineage.OutdatedBy(l))
+	if lineage.StandingOf(job) != lineage.Outdated || job.Lineage.OutdatedRev != l.Lineage.OutdatedRev {
+		return false
+	}
+	for l != nil && !IsParent(job, l) {
+		x.s.meter.spend(1)
+		l = x.ParentBelowTop(l)
+	}
+	return l != nil
+}
+
+// lacksOutdatedWait tells whether only a result that it has waited for can have made an item outdated, while none of its waits is.
+func (x *Txn) lacksOutdatedWait(l *boardpb.Lease) bool {
+	job, by := x.JobWait(l.Key, ""), lineage.OutdatedBy(l)
+	if !hasRun(l) || by == "" || job.GetOutdatedBy() != "" {
+		return false
+	}
+	mayBeAwaited := by != l.Key && x.Lease(by).GetPosted() && !slices.Contains(l.Needs, by) && !slices.Contains(l.After, by)
+	hasOtherCause := inputOutdatedBy(l) != "" || job.GetLost() || job.GetInputWithdrawnRev() > 0
+	return mayBeAwaited && !hasOtherCause && x.hasSoundSources(l)
+}
+
+// recheckAnswers makes the waits of a job in a new fork agree with the fork's items, which may be those of an earlier rev.
+func (x *Txn) recheckAnswers(key string) {
+	x.recheckWaits(key, func(w *boardpb.JobWait) bool { return w.Outdated })
+	if x.lacksOutdatedWait(x.Lease(key)) { // somebody may have accepted the job since, which takes the marks off its waits
+		x.recheckWaits(key, isAnswered)
+	}
+	x.advanceRetiring(&boardpb.FollowUp{Kind: retireLeft, Key: key})
+}
+
+// recheckWaits marks as outdated exactly those finished waits of a job that have a withdrawn result, and pass the test mayBeOutdated.
+func (x *Txn) recheckWaits(key string, mayBeOutdated func(*boardpb.JobWait) bool) {
+	outdatedBy := ""
+	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
+		isOutdated := false
+		x.eachAwaited(key, w.Name, "", "", func(a *boardpb.Awaited) bool {
+			x.s.meter.spend(1)
+			item := x.Lease(a.Item)
+			wasAccepted := item.GetLineage().GetAcceptedRev() > w.OverRev
+			hadResult := a.Status == awaitedDone && item != nil
+			isWithdrawn := a.Withdrawn || hadResult && (wasAccepted || !stands(a, item)) // to accept an item takes the mark off
+			if a.Withdrawn && stands(a, item) && !wasAccepted {
+				x.setWithdrawn(a, false)
+			} else if isWithdrawn && mayBeOutdated(w) {
+				isOutdated, outdatedBy = true, cmp.Or(outdatedBy, a.Item)
+			}
+			return true
+		})
+		if w.Outdated != isOutdated {
+			w = proto.CloneOf(w)
+			w.Outdated = isOutdated
+			x.putJobWait(w)
+		}
+	})
+	x.editJob(key, func(job *boardpb.JobWait) { job.OutdatedBy, job.Retired = outdatedBy, isDone(x.Lease(key)) })
+}
