@@ -371,6 +371,7 @@ func (w *runWalk) work(l *boardpb.Lease) {
 	}
 	n := w.next()
 	w.send(false, func(got *boardpb.Result) {
+		j.mayHaveReadLateInputs()
 		w.made[got.ResultRef], w.current[l.Key] = j.read, j.read
 		if !strings.HasPrefix(l.Key, "claims/parent/") {
 			delete(w.paid, l.Key)
@@ -384,6 +385,20 @@ type jobRun struct {
 	item  *boardpb.Lease
 	lease string
 	read  *madeValue // all that it has read so far
+}
+
+// mayHaveReadLateInputs notes the results of parked inputs that came back while the job ran. The board cannot know whether the job has
+// read them, so it may outdate the job's result with them, but need not.
+func (j jobRun) mayHaveReadLateInputs() {
+	const alwaysForgiven = 1
+	for _, entry := range j.item.After {
+		j.board().ItemsOf(j.item, lineage.Source{Link: lineage.After, Name: entry}, "", func(source *boardpb.Lease) bool {
+			if v := j.current[source.Key]; v != nil && lineage.StatusRev(source) > lineage.StatusRev(j.item) {
+				j.read.from = append(j.read.from, &use{v, alwaysForgiven})
+			}
+			return true
+		})
+	}
 }
 
 func (j jobRun) waitTwice() bool {

@@ -272,10 +272,13 @@ func outdatedBySecondWait(t *testing.T, link string) *queueRig {
 
 func TestAForkOfThePastOutdatesOnlyTheChildrenAfterTheWaitThatWasOutdated(t *testing.T) {
 	for _, link := range []string{"", `needs: "claims/source"`} {
-		for _, since := range []string{redoParent, fmt.Sprintf(acceptItem, "claims/p"), fmt.Sprintf(sendBack, "claims/p")} {
+		accept, afresh := fmt.Sprintf(acceptItem, "claims/p"), fmt.Sprintf(sendBack, "claims/p")
+		for _, since := range [][]string{{redoParent}, {accept}, {afresh}, {accept, afresh}} {
 			r := outdatedBySecondWait(t, link)
 			then := r.board()
-			r.outside("%s", since)
+			for _, command := range since {
+				r.outside("%s", command)
+			}
 			r.must("board.fork default copy at=%d", then.Rev())
 			r.settle()
 			for _, want := range itemsOn(then, "claims/") {
@@ -286,5 +289,56 @@ func TestAForkOfThePastOutdatesOnlyTheChildrenAfterTheWaitThatWasOutdated(t *tes
 			}
 			everyBoardReplays(t, r.fsm.View())
 		}
+	}
+}
+
+func TestAChildThatIsForgottenAfterTheRevOfAForkKeepsItsInvalidations(t *testing.T) {
+	for _, ref := range []string{"claims/grandchild@1", "claims/grandchild@2"} {
+		r := outdatedBySecondWait(t, "")
+		r.outside("invalidate %s", ref)
+		rev := r.board().Rev()
+		r.outside(redoParent)
+		r.must("board.fork default copy at=%d", rev)
+		r.settle()
+		if l := r.fsm.View().Board("copy").Lease("claims/grandchild"); l.Lineage.Withdrawn == 0 {
+			t.Errorf("after the invalidation of %s, an accept of the job would make this good: %v", ref, l.Lineage)
+		}
+	}
+}
+
+func TestAWithdrawalThroughARemovedItemReachesTheChildrenOfAJobThatHasAMark(t *testing.T) {
+	for _, mark := range []string{fmt.Sprintf(sendBack, "claims/do/second"), "invalidate claims/p"} {
+		r := pipelineAt(t, MaxLevel, 0, "")
+		r.must("enqueue claims/part 1")
+		r.must("enqueue claims/sum 1 needs=claims/part")
+		r.must("enqueue claims/p 1")
+		r.finishItem("claims/part")
+		r.finishItem("claims/sum")
+		r.must("claim claims/p")
+		r.postChild("claims/do/first", "")
+		r.finishItem("claims/do/first")
+		r.wantWait(`items: "claims/sum"`, "sum:done7")
+		r.postChild("claims/do/second", "")
+		r.postChild("claims/do/queued", "")
+		r.finishItem("claims/do/second")
+		r.must(`op wait_for {%s name: "second" items: "claims/do/second"}`, r.leaseOfParent())
+		r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+		r.outside("purge claims/sum done")
+		r.outside("%s", mark)
+		before := r.board().Rev()
+		r.outside(sendBack, "claims/part")
+		r.wantStatus("claims/do/queued", "blocked")
+		r.wantStanding("claims/do/first", lineage.Good)
+
+		for i, rev := range []uint64{before, r.board().Rev()} {
+			r.must("board.fork default copy%d at=%d", i, rev)
+			r.settle()
+			if l := r.fsm.View().Board(fmt.Sprint("copy", i)).Lease("claims/do/queued"); (l.Lineage.GetHeldUpBy() != "") != (rev > before) {
+				t.Errorf("after %s, the fork of rev %d has %v", mark, rev, l)
+			}
+		}
+		r.outside(acceptItem, "claims/do/queued")
+		r.wantStatus("claims/do/queued", "ready")
+		everyBoardReplays(t, r.fsm.View())
 	}
 }

@@ -3,6 +3,7 @@ package board
 import (
 	"fmt"
 
+	"raftboard/fsm/marktext"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -36,7 +37,7 @@ func explainOutdated(r *boardpb.Result) (message, hint string) {
 			"keep its result: {accept $key}; or run it and all its children again: {retry-done $key}"
 	case FieldForgottenChild:
 		return r.Key + " no longer counts, because the job that posted it has gone back to an earlier step, or started afresh",
-			"let a job post it again, or give the items that wait for it other prerequisites: {edit-needs KEY}"
+			marktext.ForgottenAdvice
 	case fieldStillLacks:
 		return fmt.Sprintf("%s would not run, because its input is still removed, sent back or invalidated", r.Key),
 			"run it with the inputs that it has now: {accept $key}"

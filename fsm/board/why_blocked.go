@@ -134,8 +134,8 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked for lack of input",
 			Wording: hint.New("{why $key}", cause.Key)}
 	case lineage.IsForgotten(cause):
-		return WhyRow{What: "stuck", About: "it cannot run until a job posts " + cause.Key + " again, which it has forgotten; if none will, change what waits for it",
-			Wording: hint.New("{edit-needs KEY}")}
+		return WhyRow{What: "stuck", About: "it cannot run until a job posts " + cause.Key + " again, which it has forgotten",
+			Wording: hint.New(marktext.ForgottenAdvice)}
 	case cause.Cancelled:
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is cancelled",
 			Wording: hint.New("{retry-cancelled $key}", cause.Key)}
@@ -162,7 +162,11 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 // quoted.
 func whyCancelled(l *boardpb.Lease) WhyRow {
 	by, said, _ := strings.Cut(strings.TrimPrefix(l.Reason, "cancelled by "), ": ")
-	return WhyRow{What: "cancelled", Who: by, Since: l.EndedWallMs, About: "it will not run" + quoted(said), Wording: hint.New("{retry-cancelled $key}", l.Key)}
+	row := WhyRow{What: "cancelled", Who: by, Since: l.EndedWallMs, About: "it will not run" + quoted(said)}
+	if !lineage.IsForgotten(l) { // only a job can bring that back
+		row.Wording = hint.New("{retry-cancelled $key}", l.Key)
+	}
+	return row
 }
 
 // whySteered says who may claim an item and when, which time limit and trigger it has, and why it was retried. l may be nil.

@@ -77,8 +77,14 @@ func Cause(l *boardpb.Lease) string {
 	return "it was made from " + source + " that no longer stands"
 }
 
-// Remedy says what to do about an item that has a standing, or that is parked for lack of input.
+// ForgottenAdvice is the template of the next step for a forgotten child, which can be neither retried nor accepted.
+const ForgottenAdvice = "let a job post it again; if none will, change the items that wait for it: {edit-needs KEY}, or {edit-after KEY}"
+
+// Remedy says what to do about an item that has a standing, is a forgotten child, or is parked for lack of input.
 func Remedy(l *boardpb.Lease) *boardpb.Wording {
+	if lineage.IsForgotten(l) && l.Cancelled {
+		return hint.New(ForgottenAdvice)
+	}
 	if LacksInput(l) {
 		return hint.New("restore its input and run {retry $key}, or let it run without: {accept $key}", l.Key)
 	}

@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -34,7 +33,7 @@ func (x *Txn) recheckInputs() {
 }
 
 // withStandingOfFork returns an item of a fork. If its result was outdated by the fork's rev, and invalidated or forgotten only later,
-// it stages the item as outdated.
+// it stages the item as outdated. UpgradeBoard then marks the results that the fork has invalidations of.
 func (x *Txn) withStandingOfFork(l *boardpb.Lease) *boardpb.Lease {
 	isInvalidatedLater := lineage.StandingOf(l) == lineage.Invalidated && x.Invalidation("kv:"+l.ResultRef) == nil
 	isForgottenLater := x.isForgottenLater(l)
@@ -53,7 +52,12 @@ func (x *Txn) withStandingOfFork(l *boardpb.Lease) *boardpb.Lease {
 
 // isForgottenLater tells whether the done job that has outdated a forgotten result still waits, in the fork, to be redone for that.
 func (x *Txn) isForgottenLater(l *boardpb.Lease) bool {
-	if !isDone(l) || !lineage.IsForgotten(l) || x.Invalidation("kv:"+l.ResultRef) != nil {
+	if !isDone(l) || !lineage.IsForgotten(l) {
+		return false
+	}
+	// The mark of a forgotten child hides that of a withdrawn input, so such a child must keep it.
+	input := x.HeaderAt(l.Key, l.PostedVersion)
+	if input == nil || input.Erased || x.Invalidation(EntryRef(input)) != nil || len(input.Cites) > 0 && x.HasInvalidations() {
 		return false
 	}
 	job := x.Lease(lineage.OutdatedBy(l))
@@ -67,31 +71,14 @@ func (x *Txn) isForgottenLater(l *boardpb.Lease) bool {
 	return l != nil
 }
 
-// lacksOutdatedWait tells whether only a result that it has waited for can have made an item outdated, while none of its waits is.
-func (x *Txn) lacksOutdatedWait(l *boardpb.Lease) bool {
-	job, by := x.JobWait(l.Key, ""), lineage.OutdatedBy(l)
-	if !hasRun(l) || by == "" || job.GetOutdatedBy() != "" {
-		return false
-	}
-	mayBeAwaited := by != l.Key && x.Lease(by).GetPosted() && !slices.Contains(l.Needs, by) && !slices.Contains(l.After, by)
-	hasOtherCause := inputOutdatedBy(l) != "" || job.GetLost() || job.GetInputWithdrawnRev() > 0
-	return mayBeAwaited && !hasOtherCause && x.hasSoundSources(l)
-}
-
 // recheckAnswers makes the waits of a job in a new fork agree with the fork's items, which may be those of an earlier rev.
 func (x *Txn) recheckAnswers(key string) {
-	x.recheckWaits(key, func(w *boardpb.JobWait) bool { return w.Outdated })
-	if x.lacksOutdatedWait(x.Lease(key)) { // somebody may have accepted the job since, which takes the marks off its waits
-		x.recheckWaits(key, isAnswered)
-	}
-	x.advanceRetiring(&boardpb.FollowUp{Kind: retireLeft, Key: key})
-}
-
-// recheckWaits marks as outdated exactly those finished waits of a job that have a withdrawn result, and pass the test mayBeOutdated.
-func (x *Txn) recheckWaits(key string, mayBeOutdated func(*boardpb.JobWait) bool) {
 	outdatedBy := ""
 	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
-		isOutdated := false
+		isOutdated := w.InputWithdrawnRev > 0 // the withdrawal has come through a removed item
+		if isOutdated {
+			outdatedBy = cmp.Or(outdatedBy, lineage.OutdatedBy(x.Lease(key)))
+		}
 		x.eachAwaited(key, w.Name, "", "", func(a *boardpb.Awaited) bool {
 			x.s.meter.spend(1)
 			item := x.Lease(a.Item)
@@ -100,7 +87,7 @@ func (x *Txn) recheckWaits(key string, mayBeOutdated func(*boardpb.JobWait) bool
 			isWithdrawn := a.Withdrawn || hadResult && (wasAccepted || !stands(a, item)) // to accept an item takes the mark off
 			if a.Withdrawn && stands(a, item) && !wasAccepted {
 				x.setWithdrawn(a, false)
-			} else if isWithdrawn && mayBeOutdated(w) {
+			} else if isWithdrawn && w.Outdated {
 				isOutdated, outdatedBy = true, cmp.Or(outdatedBy, a.Item)
 			}
 			return true
@@ -112,4 +99,5 @@ func (x *Txn) recheckWaits(key string, mayBeOutdated func(*boardpb.JobWait) bool
 		}
 	})
 	x.editJob(key, func(job *boardpb.JobWait) { job.OutdatedBy, job.Retired = outdatedBy, isDone(x.Lease(key)) })
+	x.advanceRetiring(&boardpb.FollowUp{Kind: retireLeft, Key: key})
 }

@@ -283,9 +283,16 @@ func (x *Txn) outdateResultOf(ref string, refRemoved bool, result string, w with
 	// Otherwise the item is marked, if this is still its result. The links between items mostly lead to it too, but an edit may have
 	// cut those.
 	user := x.Lease(cmp.Or(header.GetForClaim().GetKey(), key))
-	if (refRemoved || !handsOnAnyResult(x)) && result == "kv:"+user.GetResultRef() && lineage.OutdatedBy(user) == "" {
-		source, number := splitRef(strings.TrimPrefix(ref, "kv:"))
-		x.markOutdated(user, cmp.Or(x.HeaderAt(source, number).GetForClaim().GetKey(), source), w)
+	if !refRemoved && handsOnAnyResult(x) || result != "kv:"+user.GetResultRef() {
+		return
+	}
+	source, number := splitRef(strings.TrimPrefix(ref, "kv:"))
+	by := cmp.Or(x.HeaderAt(source, number).GetForClaim().GetKey(), source)
+	if refRemoved {
+		x.outdateLostWork(user, by, w)
+	}
+	if lineage.OutdatedBy(user) == "" || refRemoved && isOnlyInvalidated(user) {
+		x.markOutdated(user, by, w)
 	}
 }
 

@@ -24,6 +24,11 @@ func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
 	// The wait began after the fork's rev, or the fork lacks its item.
 	case w == nil, w.Rev > f.then.Rev(), f.b.packedLease(w.Key) == nil:
 		return nil
+	// The wait was over by the fork's rev, and outdated through a removed item only later.
+	case w.State == waitOver && w.OverRev <= f.then.Rev() && w.InputWithdrawnRev > f.then.Rev():
+		w = proto.CloneOf(w)
+		w.InputWithdrawnRev = 0
+		return w
 	// The wait is the same now as at the fork's rev.
 	case !f.isOfThePast(), w.State == waitOver && w.OverRev <= f.then.Rev():
 		return w

@@ -53,12 +53,25 @@ func (x *Txn) outdateChildren(job *boardpb.Lease, w withdrawal) {
 
 // restoreMarksOfChildren runs for the items of a board whose children may lack their marks: a fork, or one of an older level.
 func (x *Txn) restoreMarksOfChildren(job *boardpb.Lease) {
-	if x.lacksOutdatedWait(job) { // the waits that are left are sound, so only the children's own marks say which came later
+	if x.hasLostCauseOfMark(job) { // only the children's own marks still say which of them were made from it
 		return
 	}
 	if from, _ := x.outdatedWork(job); from != (cut{}) {
 		x.recheckChildren(job, &boardpb.FollowUp{})
 	}
+}
+
+// hasLostCauseOfMark tells whether an item has a mark that neither its waits nor its inputs explain. That happens in a fork of the
+// past, because waits have no history, and the job may have been redone or accepted since.
+func (x *Txn) hasLostCauseOfMark(l *boardpb.Lease) bool {
+	job := x.JobWait(l.Key, "")
+	switch {
+	case lineage.OutdatedBy(l) == "", inputOutdatedBy(l) != "", job.GetOutdatedBy() != "", job.GetInputWithdrawnRev() > 0:
+		return false
+	case job == nil:
+		return x.hasSoundSources(l)
+	}
+	return !x.hasWithdrawnInput(l, job.InputsRev)
 }
 
 // tellChildren runs when an item has changed from old to l.
@@ -72,7 +85,11 @@ func (x *Txn) tellChildren(old, l *boardpb.Lease) {
 	case is != was && is == "":
 		x.recheckChildren(l, &boardpb.FollowUp{CauseItem: x.withdrawer})
 	case is != was, lineage.OutdatedBy(l) != "" && lineage.OutdatedBy(l) != lineage.OutdatedBy(old):
-		x.outdateChildren(l, withdrawal{rev: l.Lineage.OutdatedRev, ownItem: x.withdrawer})
+		w := withdrawal{rev: l.Lineage.OutdatedRev, ownItem: x.withdrawer}
+		if isOnlyInvalidated(old) { // OutdatedRev is that of the invalidation, which did not concern the children
+			w.rev = x.changeRev()
+		}
+		x.outdateChildren(l, w)
 	}
 }
 
@@ -105,7 +122,7 @@ func (x *Txn) outdatedWork(l *boardpb.Lease) (from cut, mark string) {
 	case !hasOutdatedAttempt, isOnlyInvalidated(l), l.Lineage.SentCauseBack:
 		return cut{}, ""
 	}
-	// The withdrawal has come through a removed item, or a fork lacks the wait. Only an item with other inputs has all its work in doubt.
+	// No wait says where the withdrawal came in. Only an item with other inputs has all its work in doubt.
 	hasOnlyWaits := job != nil && by != l.Key && len(l.Needs)+len(l.After) == 0
 	if hasOnlyWaits {
 		x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) { from = from.orEarlier(cutAtAnswer(w)) })
@@ -266,8 +283,10 @@ func (x *Txn) releaseChild(l *boardpb.Lease, accepted string) {
 			v.Gaps.OutdatedBy, v.OutdatedRev = "", 0
 		}
 	})
-	if lineage.StandingOf(l) == lineage.Good {
+	if !isDone(l) || !staysOutdated {
 		l.Rev = x.changeRev() // a fork of an earlier rev must still have the mark
+	}
+	if lineage.StandingOf(l) == lineage.Good {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.AcceptedRev = l.Rev })
 	}
 	outer := x.withdrawer

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -110,12 +111,43 @@ func (x *Txn) dropUses(key, from string) {
 			// The mark of a child, which has no name, would have come first. Without a record, this loss would pass for that of a child.
 			if name != "" {
 				x.ensureRunCounts(x.Lease(parent))
+				x.noteLostItem(x.JobWait(parent, name))
 			}
 			x.loseSteps(parent)
 		}
 		return true
 	})
 	x.keepFollowUp(&boardpb.FollowUp{Kind: usesLeft, Key: key, From: next}, next != "")
+}
+
+// noteLostItem marks a wait, which may be nil, whose record of an item has been dropped.
+func (x *Txn) noteLostItem(w *boardpb.JobWait) {
+	if isAnswered(w) && !w.Lost {
+		w = proto.CloneOf(w)
+		w.Lost = true
+		x.putJobWait(w)
+	}
+}
+
+// outdateLostWork runs when a withdrawal reaches a done job through a removed item. That item was one of its inputs, or in one of the
+// waits that have lost an item. So it outdates the work from there on, even if a later wait is outdated already.
+func (x *Txn) outdateLostWork(l *boardpb.Lease, by string, cause withdrawal) {
+	if handsOnAnyResult(x) || l.Key == cause.ownItem || x.JobWait(l.Key, "") == nil {
+		return
+	}
+	cause.rev = cmp.Or(cause.rev, x.Head())
+	if !x.hasNamedInputs(l) {
+		x.outdateAllWork(l.Key, cause.rev)
+	}
+	x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) {
+		if w.Lost && w.InputWithdrawnRev == 0 {
+			w = proto.CloneOf(w)
+			w.Outdated, w.InputWithdrawnRev = true, cause.rev
+			x.putJobWait(w)
+			x.editJob(l.Key, func(job *boardpb.JobWait) { job.OutdatedBy = cmp.Or(job.OutdatedBy, strings.Clone(by)) })
+		}
+	})
+	x.outdateChildren(l, cause)
 }
 
 // loseSteps drops the steps of a done job that can no longer go on from them. Its other records still link it with their items.

@@ -168,7 +168,7 @@ func (x *Txn) AcceptWork(key string) {
 	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
 		if w.Outdated {
 			w = proto.CloneOf(w)
-			w.Outdated = false
+			w.Outdated, w.InputWithdrawnRev = false, 0
 			x.putJobWait(w)
 		}
 	})

@@ -94,6 +94,7 @@ var Actions = map[string]Action{
 	"edit":               {"edit", "$1", onBoard, `POST /items/edit with {"key":$1}`},
 	"edit-value":         {"edit", "$1 --value VALUE", onBoard, `POST /items/edit with {"key":$1,"value":VALUE}`},
 	"edit-needs":         {"edit", "$1 --needs KEYS", onBoard, `POST /items/edit with {"key":$1,"needs":KEYS}`},
+	"edit-after":         {"edit", "$1 --after KEYS", onBoard, `POST /items/edit with {"key":$1,"after":KEYS}`},
 	"assign":             {"edit", "$1 --for $2", onBoard, `POST /items/edit with {"key":$1,"for":$2}`},
 	"unassign":           {"edit", "$1 --for=", onBoard, `POST /items/edit with {"key":$1,"for":""}`},
 	"queue-list":         {"queue list", "[$1]", readsBoard, "GET /queues[?pattern=$1]"},

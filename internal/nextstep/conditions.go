@@ -58,7 +58,7 @@ func ofPlainKey(r refusal) bool {
 // hasBetterHint tells whether a refusal with the code wrong_state comes with more than the advice to look at the key.
 func hasBetterHint(r refusal) bool {
 	switch r.Field {
-	case "full", "stored", "no_such_step", "lost_steps", "still_lacks":
+	case "full", "stored", "no_such_step", "lost_steps", "still_lacks", "forgotten_child":
 		return true
 	}
 	return false

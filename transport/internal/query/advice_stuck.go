@@ -20,6 +20,7 @@ type stuckCauses struct {
 	outdated                               []*boardpb.Lease // or invalidated, or moot
 	parked, lackingInput                   []string         // the second are among the first
 	cancelled, blocked, postedFromOutdated []string
+	forgotten                              []string
 	ownParked                              uint64 // all parked items of the worker's pattern, listed or not
 	stranded                               *wirepb.Stranded
 }
@@ -28,6 +29,8 @@ func stuckCausesOf(queue *wirepb.QueueAnswer) stuckCauses {
 	c := stuckCauses{ownParked: queue.Counts.Parked, stranded: queue.Stranded}
 	for _, item := range queue.Parked {
 		switch status := item.Status(); {
+		case lineage.IsForgotten(item):
+			c.forgotten = append(c.forgotten, item.Key)
 		case marktext.Standing(item) != "":
 			c.outdated = append(c.outdated, item)
 		case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
@@ -87,6 +90,9 @@ func (c stuckCauses) hints(pattern state.Pattern) (hints []*boardpb.Wording) {
 	if len(c.outdated) > 0 {
 		hints = append(hints, hint.New("$key is outdated", c.outdated[0].Key), marktext.Remedy(c.outdated[0]))
 	}
+	if len(c.forgotten) > 0 {
+		hints = append(hints, hint.New("$key was forgotten by its job", c.forgotten[0]), hint.New(marktext.ForgottenAdvice))
+	}
 	if len(c.parked) > 0 || c.ownParked > 0 {
 		hints = append(hints, c.parkedHints(pattern)...)
 	}
@@ -123,15 +129,12 @@ func (c stuckCauses) parkedHints(pattern state.Pattern) []*boardpb.Wording {
 
 // pythonHints gives the next steps as methods of the Python client.
 func (c stuckCauses) pythonHints() (hints []*boardpb.Wording) {
-	var outdated, forgotten []string
+	var outdated []string
 	withdrawn := slices.Clone(c.postedFromOutdated)
 	for _, item := range c.outdated {
-		switch {
-		case lineage.IsForgotten(item):
-			forgotten = append(forgotten, item.Key)
-		case marktext.Standing(item) == marktext.WordOutdated && !marktext.IsMoot(item):
+		if marktext.Standing(item) == marktext.WordOutdated && !marktext.IsMoot(item) {
 			outdated = append(outdated, item.Key)
-		default:
+		} else {
 			withdrawn = append(withdrawn, item.Key)
 		}
 	}
@@ -145,7 +148,7 @@ func (c stuckCauses) pythonHints() (hints []*boardpb.Wording) {
 	advise(c.cancelled, `put $keys back with board.retry(status="cancelled"), or give up what needs it with board.cancel(dependents=True)`)
 	advise(c.blocked, "post the items that $keys comes after, or say with board.finish_queue that none will come")
 	advise(outdated, "redo $keys with board.retry(outdated=True), or use it as it is with board.accept_items")
-	advise(forgotten, "let a job post $keys again, or change what waits for it with board.edit, or cancel that; its job has forgotten it")
+	advise(c.forgotten, "let a job post $keys again, or change what waits for it with board.edit, or cancel that; its job has forgotten it")
 	advise(withdrawn, "use $keys as it is with board.accept_items, or cancel what is stuck; it came from withdrawn work")
 	return hints
 }

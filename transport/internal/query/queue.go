@@ -153,7 +153,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 			row.Standing, row.Reason, row.Remedy = standing, marktext.Cause(l), board.RemedyOf(b, l)
 			row.NeedsNewInput = board.NeedsNewInput(b, l)
 			row.Gaps = withoutOutdatedBy(row.Gaps)
-		} else if marktext.LacksInput(l) {
+		} else if marktext.LacksInput(l) || lineage.IsForgotten(l) && l.Cancelled {
 			row.Remedy = marktext.Remedy(l)
 		}
 		row.Moot = marktext.IsMoot(l)
