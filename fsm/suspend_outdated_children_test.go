@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/leaseinfo"
 	"raftboard/fsm/lineage"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -341,4 +342,81 @@ func TestAWithdrawalThroughARemovedItemReachesTheChildrenOfAJobThatHasAMark(t *t
 		r.wantStatus("claims/do/queued", "ready")
 		everyBoardReplays(t, r.fsm.View())
 	}
+}
+
+func TestAForkDoesNotBringBackWhatAChildOfAnOutdatedJobHasForgotten(t *testing.T) {
+	r := outdatedBySecondWait(t, "")
+	r.outside(sendBack, "claims/do/done")
+	r.wantStanding("claims/grandchild", lineage.Moot)
+	r.must("board.fork default copy")
+	r.settle()
+	if l := r.fsm.View().Board("copy").Lease("claims/grandchild"); lineage.StandingOf(l) != lineage.Moot {
+		t.Error(l)
+	}
+}
+
+func TestAForkKeepsAWaitOutdatedWhoseWithdrawnItemIsGone(t *testing.T) {
+	r := outdatedBySecondWait(t, "")
+	r.outside("invalidate claims/pay/1")
+	r.outside("purge claims/pay/1 done")
+	r.must("board.fork default copy")
+	r.settle()
+	if l := r.fsm.View().Board("copy").Lease("claims/do/early"); lineage.StandingOf(l) != lineage.Outdated {
+		t.Error(l)
+	}
+}
+
+func TestAChildThatSendsItsOutdatedParentBackLeavesASoundBoard(t *testing.T) {
+	r := betweenSteps(t, MaxLevel)
+	r.postChild("claims/review", "")
+	r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+	r.must("claim claims/review")
+	r.outside("invalidate claims/c1")
+	r.must(sendBack, "claims/p")
+	r.settle()
+	if l := r.board().Lease("claims/review"); l.Lineage.GetOutdatedJob() != "" || l.Rev > r.board().Rev() {
+		t.Errorf("at rev %d, the board has %v", r.board().Rev(), l)
+	}
+}
+
+func TestAWithdrawalThroughARemovedInputOutdatesAllChildrenAlthoughItsKeyIsInUseAgain(t *testing.T) {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	r.must("enqueue claims/part 1")
+	r.must("enqueue claims/sum 1 needs=claims/part")
+	r.must("enqueue claims/other 1")
+	r.must(`op enqueue {items {key: "claims/p" value: "1" after: "claims/sum"}}`)
+	for _, key := range []string{"claims/part", "claims/sum", "claims/other"} {
+		r.finishItem(key)
+	}
+	r.must("claim claims/p")
+	r.postChild("claims/c1", "")
+	r.wantWait(`items: "claims/other"`, "other:done7")
+	r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+	r.outside("purge claims/sum done")
+	r.outside("purge claims/other done")
+	r.must("enqueue claims/sum 1")
+	r.outside(sendBack, "claims/part")
+	r.wantStatus("claims/c1", "blocked")
+}
+
+func TestAWithdrawalReachesAnInvalidatedJobThroughAnUnlistedItemThatIsGone(t *testing.T) {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	r.finishAll(r.postMany(1100, &boardpb.Item{Key: "claims/in/%d"}))
+	r.must("enqueue claims/part 1")
+	r.must("enqueue claims/in/sum 1 needs=claims/part")
+	r.finishItem("claims/part")
+	r.finishItem("claims/in/sum")
+	r.must("enqueue claims/p 1")
+	for over := false; !over; r.settle() {
+		if r.board().Lease("claims/p").Status() != boardpb.ItemStatus_ITEM_STATUS_HELD {
+			r.must("claim claims/p")
+		}
+		over = r.must(`op wait_for {%s name: "w" items: "claims/in/*"}`, r.leaseOfParent()).Field == leaseinfo.FieldOver
+	}
+	r.postChild("claims/c1", "")
+	r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+	r.outside("purge claims/in/sum done")
+	r.outside("invalidate claims/p")
+	r.outside(sendBack, "claims/part")
+	r.wantStatus("claims/c1", "blocked")
 }

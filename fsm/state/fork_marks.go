@@ -64,18 +64,21 @@ func (x *Txn) isForgottenLater(l *boardpb.Lease) bool {
 	if lineage.StandingOf(job) != lineage.Outdated || job.Lineage.OutdatedRev != l.Lineage.OutdatedRev {
 		return false
 	}
-	for l != nil && !IsParent(job, l) {
+	for !IsParent(job, l) {
 		x.s.meter.spend(1)
-		l = x.ParentBelowTop(l)
+		// A job in between that has run since may have forgotten the child itself.
+		if l = x.ParentBelowTop(l); !isDone(l) || lineage.StatusRev(l) > job.Lineage.OutdatedRev {
+			return false
+		}
 	}
-	return l != nil
+	return true
 }
 
 // recheckAnswers makes the waits of a job in a new fork agree with the fork's items, which may be those of an earlier rev.
 func (x *Txn) recheckAnswers(key string) {
 	outdatedBy := ""
 	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
-		isOutdated := w.InputWithdrawnRev > 0 // the withdrawal has come through a removed item
+		isOutdated := w.InputWithdrawnRev > 0 // by an item that it has lost
 		if isOutdated {
 			outdatedBy = cmp.Or(outdatedBy, lineage.OutdatedBy(x.Lease(key)))
 		}

@@ -288,10 +288,11 @@ func (x *Txn) outdateResultOf(ref string, refRemoved bool, result string, w with
 	}
 	source, number := splitRef(strings.TrimPrefix(ref, "kv:"))
 	by := cmp.Or(x.HeaderAt(source, number).GetForClaim().GetKey(), source)
-	if refRemoved {
+	isThroughRemoved := refRemoved || x.hasLostLinkTo(user.Key, by) // see handOverToParent
+	if isThroughRemoved {
 		x.outdateLostWork(user, by, w)
 	}
-	if lineage.OutdatedBy(user) == "" || refRemoved && isOnlyInvalidated(user) {
+	if lineage.OutdatedBy(user) == "" || isThroughRemoved && isOnlyInvalidated(user) {
 		x.markOutdated(user, by, w)
 	}
 }

@@ -284,7 +284,7 @@ func (x *Txn) releaseChild(l *boardpb.Lease, accepted string) {
 		}
 	})
 	if !isDone(l) || !staysOutdated {
-		l.Rev = x.changeRev() // a fork of an earlier rev must still have the mark
+		l.Rev = max(l.Rev, x.PendingRev()) // a fork of an earlier rev must still have the mark; this commit may take no rev
 	}
 	if lineage.StandingOf(l) == lineage.Good {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.AcceptedRev = l.Rev })

@@ -111,7 +111,7 @@ func (x *Txn) dropUses(key, from string) {
 			// The mark of a child, which has no name, would have come first. Without a record, this loss would pass for that of a child.
 			if name != "" {
 				x.ensureRunCounts(x.Lease(parent))
-				x.noteLostItem(x.JobWait(parent, name))
+				x.noteLostItem(a)
 			}
 			x.loseSteps(parent)
 		}
@@ -120,13 +120,28 @@ func (x *Txn) dropUses(key, from string) {
 	x.keepFollowUp(&boardpb.FollowUp{Kind: usesLeft, Key: key, From: next}, next != "")
 }
 
-// noteLostItem marks a wait, which may be nil, whose record of an item has been dropped.
-func (x *Txn) noteLostItem(w *boardpb.JobWait) {
-	if isAnswered(w) && !w.Lost {
+// noteLostItem marks the wait of a record that has been dropped. A fork could no longer tell from that record that the wait is outdated.
+func (x *Txn) noteLostItem(a *boardpb.Awaited) {
+	w := x.JobWait(a.Key, a.Name)
+	if !isAnswered(w) {
+		return
+	}
+	if losesCause := w.Outdated && a.Withdrawn && w.InputWithdrawnRev == 0; losesCause || !w.Lost {
 		w = proto.CloneOf(w)
-		w.Lost = true
+		if w.Lost = true; losesCause {
+			w.InputWithdrawnRev = x.Lease(a.Key).GetLineage().GetOutdatedRev()
+		}
 		x.putJobWait(w)
 	}
+}
+
+// hasLostLinkTo tells whether a done job can rest on an item only through another one, which it had waited for and which is gone.
+func (x *Txn) hasLostLinkTo(job, item string) bool {
+	isLost := x.HasLostSteps(job)
+	if isLost {
+		x.eachAnswerWith(job, item, func(*boardpb.JobWait, *boardpb.Awaited) { isLost = false })
+	}
+	return isLost
 }
 
 // outdateLostWork runs when a withdrawal reaches a done job through a removed item. That item was one of its inputs, or in one of the
@@ -136,7 +151,7 @@ func (x *Txn) outdateLostWork(l *boardpb.Lease, by string, cause withdrawal) {
 		return
 	}
 	cause.rev = cmp.Or(cause.rev, x.Head())
-	if !x.hasNamedInputs(l) {
+	if len(l.Needs)+len(l.After) > 0 && !x.hasSoundSources(l) {
 		x.outdateAllWork(l.Key, cause.rev)
 	}
 	x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) {
