@@ -263,3 +263,29 @@ func TestAForgottenChildCannotBeAccepted(t *testing.T) {
 	r.wantStanding("claims/do/done", lineage.Moot)
 	r.wantStatus("claims/do/unfinished", "cancelled")
 }
+
+// The board forgets the children in later commits, which have later revs.
+func TestAForkAtTheRevOfARetryHasForgottenTheChildren(t *testing.T) {
+	for _, retry := range []string{fmt.Sprintf(sendBackChild, true), fmt.Sprintf(sendBack, "claims/p")} {
+		r := betweenSteps(t, MaxLevel)
+		for _, key := range []string{"claims/do/a-queued", "claims/do/b-queued", "claims/do/done"} {
+			r.postChild(key, "")
+		}
+		r.finishItem("claims/do/done")
+		r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+		before := r.board().Rev()
+		machineOf(r.fsm).state.Budget().StepItems = 1
+		r.outside("%s", retry)
+		machineOf(r.fsm).state.Budget().StepItems = 0
+		for rev, want := range map[uint64]string{before: "ready", r.board().Lease("claims/p").Rev: "cancelled"} {
+			name := fmt.Sprint("copy", rev)
+			r.must("board.fork default %s at=%d", name, rev)
+			r.settle()
+			queued, done := r.fsm.View().Board(name).Lease("claims/do/b-queued"), r.fsm.View().Board(name).Lease("claims/do/done")
+			if queued.Status().Word() != want || lineage.IsForgotten(queued) != (rev > before) || lineage.IsForgotten(done) != (rev > before) {
+				t.Errorf("after %s, the fork of rev %d has %v and %v", retry, rev, queued, done)
+			}
+		}
+		everyBoardReplays(t, r.fsm.View())
+	}
+}

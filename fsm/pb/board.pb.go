@@ -15997,7 +15997,7 @@ type FollowUp struct {
 	Made          *Previous `protobuf:"bytes,13,opt,name=made,proto3" json:"made,omitempty"`                                // outdated: the generation and the end of the attempt that made the result
 	PassedOver    uint64    `protobuf:"varint,14,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"` // feeder: the parked, paused and stuck ones so far
 	OwedBytes     uint64    `protobuf:"varint,15,opt,name=owed_bytes,json=owedBytes,proto3" json:"owed_bytes,omitempty"`    // feature level 7. awaited: room that is set aside for the records it has yet to store
-	CauseRev      uint64    `protobuf:"varint,16,opt,name=cause_rev,json=causeRev,proto3" json:"cause_rev,omitempty"`       // feature level 7. outdated, invalidated: the rev of the retry or invalidation that began it
+	CauseRev      uint64    `protobuf:"varint,16,opt,name=cause_rev,json=causeRev,proto3" json:"cause_rev,omitempty"`       // feature level 7. outdated, invalidated, cancel, rewind: the rev of the retry or invalidation that began it
 	CauseItem     string    `protobuf:"bytes,17,opt,name=cause_item,json=causeItem,proto3" json:"cause_item,omitempty"`     // feature level 7. invalidated: the item whose job did that
 	CutPos        uint64    `protobuf:"varint,18,opt,name=cut_pos,json=cutPos,proto3" json:"cut_pos,omitempty"`             // feature level 7. rewind: it forgets what has this place in the order of posting, or a later one
 	CutRev        uint64    `protobuf:"varint,19,opt,name=cut_rev,json=cutRev,proto3" json:"cut_rev,omitempty"`             // feature level 7. rewind: if not 0, also what has no place and is of this rev or a later one

@@ -107,7 +107,13 @@ func (f *forking) leases() {
 		var copies []*packed
 		rec := leaseStates(stored, "")
 		for _, p := range rec.all() {
-			if p.Rev > f.then.Rev() || IsPathLock(p.key()) {
+			if IsPathLock(p.key()) {
+				break
+			}
+			if p.Rev > f.then.Rev() {
+				if len(copies) > 0 && f.forgetInAdvance(&l, p) {
+					copies[len(copies)-1] = f.s.enc.packLease(b.name, &l)
+				}
 				break
 			}
 			p.readLease(&l)

@@ -9,6 +9,22 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// forgetInAdvance marks l, the state of a child at the fork's rev, if its job had forgotten it by then and the board has cancelled it
+// only in the next state. It tells whether that is so. The gate then cancels the child in the fork.
+func (f *forking) forgetInAdvance(l *boardpb.Lease, next *packed) bool {
+	if l.ChildOf == 0 || lineage.OutdatedBy(l) != "" {
+		return false
+	}
+	later := next.lease()
+	if !lineage.IsForgotten(later) || later.Lineage.OutdatedRev > f.then.Rev() {
+		return false
+	}
+	lineage.Change(l, func(v *boardpb.Lineage) {
+		v.Withdrawn, v.Gaps.OutdatedBy, v.OutdatedRev = causeWithdrawn, lineage.OutdatedBy(later), later.Lineage.OutdatedRev
+	})
+	return true
+}
+
 // recheckInputs runs on a new fork, whose items are those of an earlier rev, while the board keeps no history of the gate or of waits.
 func (x *Txn) recheckInputs() {
 	if handsOnAnyResult(x) {

@@ -209,7 +209,11 @@ func (x *Txn) advanceStart(f *boardpb.FollowUp) {
 	case lacksInput:
 		x.parkForInput(l, r)
 	case isMoot:
-		x.cancelUnheld(l, "cancelled by the board: a trigger posted it for a record that was sent back or invalidated")
+		reason := "a trigger posted it for a record that was sent back or invalidated"
+		if lineage.IsForgotten(l) {
+			reason = ForgottenReason
+		}
+		x.cancelUnheld(l, "cancelled by the board: "+reason)
 	case isRefused:
 		reason := fmt.Sprintf("cancelled by the board: the answer to %s is no", r.by)
 		x.cancelUnheld(l, reason[:min(len(reason), MaxText)])

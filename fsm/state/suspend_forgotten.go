@@ -11,6 +11,9 @@ import (
 // afresh, the child and its descendants are moot: the job will post others instead, or the same keys again.
 // A follow-up of the kind cancelLeft walks each such tree (see steer.CancelForgotten). Its CauseItem is the job.
 
+// ForgottenReason is the reason with which the board cancels such a child.
+const ForgottenReason = "its parent went back to an earlier step, or started afresh"
+
 // StartAfresh makes a job forget its children, steps and waits. If its item is suspended, the caller must then store that again.
 func (x *Txn) StartAfresh(job *boardpb.Lease) {
 	x.ForgetChildren(job)
@@ -20,16 +23,24 @@ func (x *Txn) StartAfresh(job *boardpb.Lease) {
 // ForgetChildren makes all children of a job moot, except those that the keys and patterns in spared match.
 func (x *Txn) ForgetChildren(job *boardpb.Lease, spared ...string) {
 	if x.HasChildren(job) {
-		x.forgetTree(job.Key, job.Key, spared)
+		x.forgetTree(job.Key, job.Key, spared, x.revOfForgetting(job.Key))
 	}
 }
 
-// forgetTree leaves the follow-up for the tree of root, which is a child of job or job itself.
-func (x *Txn) forgetTree(root, job string, spared []string) {
-	if begun := x.followUp(cancelLeft, root); begun != nil && root == job { // the job's own parent may have forgotten it
-		job = begun.CauseItem
+// revOfForgetting is the rev of the change that makes a job forget work now. A fork of that rev must not have the work either.
+func (x *Txn) revOfForgetting(job string) uint64 {
+	if l := x.Lease(job); isQueued(l) && x.JobWait(job, "").GetRedo() { // the gate carries out a retry in a later commit
+		return l.Rev
 	}
-	x.putFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: root, CauseItem: strings.Clone(job), Needs: spared})
+	return x.changeRev()
+}
+
+// forgetTree leaves the follow-up for the tree of root, which is a child of job or job itself.
+func (x *Txn) forgetTree(root, job string, spared []string, rev uint64) {
+	if begun := x.followUp(cancelLeft, root); begun != nil && root == job { // the job's own parent may have forgotten it
+		job, rev = begun.CauseItem, begun.CauseRev
+	}
+	x.putFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: root, CauseItem: strings.Clone(job), CauseRev: rev, Needs: spared})
 }
 
 // ForgottenTree is the board's next follow-up if it is of that kind, or nil.
@@ -42,18 +53,19 @@ func (x *Txn) ForgottenTree() *boardpb.FollowUp {
 
 // PutTreeCursor stores where the walk of such a follow-up goes on. With "", it ends the follow-up.
 func (x *Txn) PutTreeCursor(f *boardpb.FollowUp, cursor string) {
-	x.keepFollowUp(&boardpb.FollowUp{Kind: cancelLeft, Key: f.Key, CauseItem: f.CauseItem, Needs: f.Needs, From: cursor}, cursor != "")
+	rest := &boardpb.FollowUp{Kind: cancelLeft, Key: f.Key, CauseItem: f.CauseItem, CauseRev: f.CauseRev, Needs: f.Needs, From: cursor}
+	x.keepFollowUp(rest, cursor != "")
 }
 
-// MarkForgotten makes a done or cancelled descendant of job moot, and tells whether that was still to do.
-func (x *Txn) MarkForgotten(key, job string) bool {
+// MarkForgotten makes a done or cancelled descendant of job moot as of a rev, and tells whether that was still to do.
+func (x *Txn) MarkForgotten(key, job string, rev uint64) bool {
 	l := x.Lease(key)
 	if l.Lineage.GetWithdrawn() == causeWithdrawn {
 		return false
 	}
 	l = CloneLease(l)
 	lineage.Change(l, func(v *boardpb.Lineage) { v.OutdatedJob = "" })
-	x.markWithdrawn(l, causeWithdrawn, withdrawal{rev: x.Head(), ownItem: job})
+	x.markWithdrawn(l, causeWithdrawn, withdrawal{rev: min(rev, x.PendingRev()), ownItem: job})
 	x.recheckFollowers(key)
 	x.feedInPlaceOf(l, x.Lease(job))
 	return true

@@ -176,7 +176,7 @@ func (x *Txn) rewind(key string, at cut) {
 	if begun == nil {
 		x.editJob(key, func(job *boardpb.JobWait) { job.Forgotten, job.ForgottenCount = nil, 0 })
 	}
-	x.putFollowUp(&boardpb.FollowUp{Kind: rewindLeft, Key: key, CutPos: at.pos, CutRev: at.rev})
+	x.putFollowUp(&boardpb.FollowUp{Kind: rewindLeft, Key: key, CutPos: at.pos, CutRev: at.rev, CauseRev: x.revOfForgetting(key)})
 }
 
 // advanceRewind forgets the steps, then the children and awaited items, and then the waits that a cut takes.
@@ -186,7 +186,7 @@ func (x *Txn) advanceRewind(f *boardpb.FollowUp) {
 	passes := [...]func(key, from string, at cut, room *allowance) string{x.forgetStepsFrom, x.forgetRecordsFrom, x.forgetWaitsFrom}
 	for pass, from := f.Pass, f.From; pass < uint32(len(passes)); pass++ {
 		if from = passes[pass](f.Key, from, at, room); from != "" {
-			x.putFollowUp(&boardpb.FollowUp{Kind: rewindLeft, Key: f.Key, CutPos: f.CutPos, CutRev: f.CutRev, Pass: pass, From: from})
+			x.putFollowUp(&boardpb.FollowUp{Kind: rewindLeft, Key: f.Key, CutPos: f.CutPos, CutRev: f.CutRev, CauseRev: f.CauseRev, Pass: pass, From: from})
 			return
 		}
 	}
@@ -242,7 +242,7 @@ func (x *Txn) forgetRecordsFrom(key, from string, at cut, room *allowance) (next
 		}
 		// An item that the job has only taken over is not its to cancel. A done child may have descendants that are not.
 		if isForgottenChild && x.Lease(a.Item).GetChildOf() == leaseinfo.ParentSum(key) {
-			x.forgetTree(a.Item, key, nil)
+			x.forgetTree(a.Item, key, nil, x.followUp(rewindLeft, key).GetCauseRev())
 		}
 		return true
 	})

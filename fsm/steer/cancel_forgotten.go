@@ -11,8 +11,6 @@ import (
 	"raftboard/fsm/state"
 )
 
-const forgottenReason = "its parent went back to an earlier step, or started afresh"
-
 // CancelForgotten advances the follow-up that makes a tree of forgotten children moot, and cancels the unfinished ones. It
 // does as much as fits into one commit, in the board's own name. It stores in the follow-up how far it has got, and ends it when
 // it has finished. The Txn must be new, and have no command.
@@ -26,7 +24,7 @@ func CancelForgotten(x *state.Txn, f *boardpb.FollowUp) {
 		w := newTreeWalk(x, root)
 		w.resume(parseCursor(f.From))
 		job := x.Lease(f.CauseItem)
-		tree := &forgottenTree{x: x, job: f.CauseItem, inputs: slices.Concat(job.GetNeeds(), job.GetAfter())}
+		tree := &forgottenTree{x: x, job: f.CauseItem, rev: f.CauseRev, inputs: slices.Concat(job.GetNeeds(), job.GetAfter())}
 		for _, entry := range f.Needs {
 			p, _ := state.ParsePattern(entry)
 			tree.spared = append(tree.spared, p)
@@ -40,6 +38,7 @@ func CancelForgotten(x *state.Txn, f *boardpb.FollowUp) {
 type forgottenTree struct {
 	x   *state.Txn
 	job string // it has forgotten them, and is never withdrawn itself
+	rev uint64 // at which it did so
 	// inputs is what that job needs or comes after. Those items and the ones that match spared stay, with their descendants.
 	inputs []string
 	spared []state.Pattern
@@ -61,9 +60,9 @@ func (f *forgottenTree) enter(l *boardpb.Lease) stage {
 	changes := weight(len(l.Needs) + len(l.After))
 	if !hasEnded(l) {
 		f.x.Budget().Spend(2 * limits.ChangeWork * changes)
-		board.CancelItem(f.x, l, forgottenReason)
+		board.CancelItem(f.x, l, state.ForgottenReason)
 	}
-	if f.x.MarkForgotten(l.Key, f.job) {
+	if f.x.MarkForgotten(l.Key, f.job, f.rev) {
 		f.changes += changes
 	}
 	return ofMarks
