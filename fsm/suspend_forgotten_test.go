@@ -289,3 +289,19 @@ func TestAForkAtTheRevOfARetryHasForgottenTheChildren(t *testing.T) {
 		everyBoardReplays(t, r.fsm.View())
 	}
 }
+
+func TestAForkDoesNotForgetAChildThatWasRunningAndIsForgottenOnlyLater(t *testing.T) {
+	r := betweenSteps(t, MaxLevel)
+	r.must("append facts/f 1")
+	r.postChild("claims/do/a", "")
+	r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
+	rev := r.must("claim claims/do/a").Rev
+	r.tickAfter(20)
+	r.outside("invalidate facts/f")
+	r.must(`op complete {key: "claims/do/a" generation: 1 result: "1" cites: "kv:facts/f@1"}`)
+	r.outside(sendBack, "claims/p")
+	r.must("board.fork default copy at=%d", rev)
+	if l := r.fsm.View().Board("copy").Lease("claims/do/a"); lineage.IsForgotten(l) {
+		t.Error(l)
+	}
+}

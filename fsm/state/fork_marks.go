@@ -16,7 +16,7 @@ func (f *forking) forgetInAdvance(l *boardpb.Lease, next *packed) bool {
 		return false
 	}
 	later := next.lease()
-	if !lineage.IsForgotten(later) || later.Lineage.OutdatedRev > f.then.Rev() {
+	if !later.Cancelled || !lineage.IsForgotten(later) || later.Lineage.OutdatedRev > f.then.Rev() {
 		return false
 	}
 	lineage.Change(l, func(v *boardpb.Lineage) {
