@@ -297,7 +297,9 @@ func TestAForkDoesNotForgetAChildThatWasRunningAndIsForgottenOnlyLater(t *testin
 	r.must(`op complete {%s result: "7"}`, r.leaseOfParent())
 	rev := r.must("claim claims/do/a").Rev
 	r.tickAfter(20)
-	r.outside("invalidate facts/f")
+	invalidate := r.command("invalidate facts/f")
+	invalidate.Actor.Principal, invalidate.Loop = "lead", ""
+	r.apply(invalidate)
 	r.must(`op complete {key: "claims/do/a" generation: 1 result: "1" cites: "kv:facts/f@1"}`)
 	r.outside(sendBack, "claims/p")
 	r.must("board.fork default copy at=%d", rev)
