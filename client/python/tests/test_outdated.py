@@ -85,7 +85,7 @@ def test_a_worker_that_is_stuck_behind_a_forgotten_child_says_what_to_do(board):
     board.post("claims/report", 30, needs=["claims/children/a"])
     with pytest.raises(raftboard.Stuck, match=r"let a job post claims/children/a again, .* with board.edit"):
         finish(board)
-    with pytest.raises(raftboard.Refused, match="the job that posted it has gone back"):
+    with pytest.raises(raftboard.Error, match=r"wrong_state: .* the job that posted it has gone back"):
         board.accept_items("claims/children/a")
     board.edit("claims/report", needs=[])
     finish(board)
